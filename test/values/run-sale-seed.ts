@@ -8,7 +8,7 @@ import {
 } from '../../packages/hearsay/src/sim/index.ts'
 import type { Fault, FaultSchedule } from '../../packages/hearsay/src/sim/faults/fault.ts'
 import type { Escrow } from '../../packages/hearsay/src/protocols/state/crdt/escrow.ts'
-import type { CounterTable } from '../../packages/hearsay/src/protocols/state/crdt/counter-table.ts'
+import type { EscrowLedger } from '../../packages/hearsay/src/protocols/state/crdt/escrow-ledger.ts'
 import type { Crdt } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
@@ -30,7 +30,7 @@ export interface SaleSize {
 }
 
 /** A CRDT type that can hold the stock. */
-export type SaleType = Crdt<CounterTable, Escrow>
+export type SaleType = Crdt<EscrowLedger, Escrow>
 
 const SALE_MS = 40_000
 /** The number of nodes that add the initial stock. */

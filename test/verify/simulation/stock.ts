@@ -1,7 +1,8 @@
 import { BoundedCounter, Stock } from '../../../packages/hearsay/src/protocols/state/index.ts'
 import { replayedSeed } from '../../support/seed.ts'
-import { UnsafeCounter } from '../../values/unsafe-counter.ts'
-import { runSaleSeed, type SaleOutcome } from '../../values/run-sale-seed.ts'
+import { HoardingCounter, UnsafeCounter } from '../../values/unsafe-counter.ts'
+import { runDeploySeed } from '../../values/run-deploy-seed.ts'
+import { runSaleSeed, type SaleOutcome, type SaleType } from '../../values/run-sale-seed.ts'
 import type { Check, Report } from '../check.ts'
 import { seedCheck, sum, reportTotals } from '../seed-check.ts'
 
@@ -12,7 +13,7 @@ interface SaleComparison extends SaleOutcome {
 
 const seeds = seedCheck({
   name: 'stock',
-  title: 'a stock sold in three partitions is never oversold, and the shares of dead nodes are sold by the survivors',
+  title: 'a stock is never oversold, survives deploys in full, and the shares of dead nodes are sold by the survivors',
   seeds: { small: 2, full: 20 },
   runSeed(seed): SaleComparison {
     const kept = runSaleSeed(seed, BoundedCounter)
@@ -37,16 +38,46 @@ const seeds = seedCheck({
 /** Units lost with dead nodes can mask units sold twice, so the faulty counter runs with several seeds. */
 const UNSAFE_COUNTER_SEEDS = [1, 2, 3, 4, 5, 6, 7, 8]
 
-/** Flash sales, in virtual time. */
+const deploys = seedCheck({
+  name: 'stock',
+  title: 'all stock is sold after graceful deploys, and none is oversold if nodes also crash',
+  seeds: { small: 4, full: 200 },
+  runSeed: (seed) =>
+    runDeploySeed(seed, seed % 3 === 0 ? BoundedCounter : Stock, { steps: 12, hasFaults: seed % 4 === 0 }),
+  summarize: (report, outcomes) => reportTotals(report, outcomes, { leaves: 'leaves', sold: 'sold' }),
+})
+
+/** Flash sales and deploys, in virtual time. */
 export const check: Check = {
   ...seeds,
   async run(size, report, signal) {
     await seeds.run(size, report, signal)
+    await deploys.run(size, withPrefix('deploys', report), signal)
     if (replayedSeed() !== undefined) return
     const isCaught = UNSAFE_COUNTER_SEEDS.some((seed) => runSaleSeed(seed, UnsafeCounter).failure !== undefined)
     report.expect(isCaught, 'the check did not catch a counter that inherits from live nodes')
+    const unsafe = await catchesInDeploys(UnsafeCounter, true)
+    report.expect(unsafe, 'the deploys did not catch a counter that inherits from live nodes')
+    const hoarding = await catchesInDeploys(HoardingCounter, false)
+    report.expect(hoarding, 'the deploys did not catch a counter that leaves with its rights')
     if (size === 'full') sellMillion(report)
   },
+}
+
+async function catchesInDeploys(type: SaleType, hasFaults: boolean): Promise<boolean> {
+  for (const seed of UNSAFE_COUNTER_SEEDS)
+    if ((await runDeploySeed(seed, type, { steps: 12, hasFaults })).failure !== undefined) return true
+  return false
+}
+
+function withPrefix(prefix: string, report: Report): Report {
+  return {
+    figure: (name, value, unit) => report.figure(`${prefix}, ${name}`, value, unit),
+    note: (text) => report.note(`${prefix}: ${text}`),
+    expect: (condition, message) => report.expect(condition, `${prefix}: ${message}`),
+    progress: (text) => report.progress(`${prefix}: ${text}`),
+    skip: (reason) => report.skip(reason),
+  }
 }
 
 function sellMillion(report: Report): void {

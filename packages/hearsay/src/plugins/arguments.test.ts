@@ -104,7 +104,12 @@ const BATCH: Parameter = {
 }
 const KEY = 'AAAAAAAAAAAAAAAAAAAAAA=='
 const OTHER_KEY = required(text('AQAAAAAAAAAAAAAAAAAAAA==', 'short', new Uint8Array(5)))
-const ESCROW = { add: [AMOUNT], take: [AMOUNT], transfer: [required(text('other', '')), required(AMOUNT)] }
+const ESCROW = {
+  add: [AMOUNT],
+  take: [AMOUNT],
+  transfer: [required(text('other', '')), required(AMOUNT)],
+  reclaim: [required({ valid: [], invalid: [...except(), [''], ['unknown']] })],
+}
 const STORE_KEYS = {
   get: [required(text('key'))],
   entries: [text('')],
@@ -240,11 +245,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
   ],
   ['GCounter', a.crdt('g', GCounter).value, { add: [AMOUNT] }],
   ['PnCounter', a.crdt('pn', PnCounter).value, { add: [number(-1, 0.5, 2 ** 53)] }],
-  [
-    'BoundedCounter',
-    a.crdt('bounded', BoundedCounter).value,
-    { ...ESCROW, inherit: [required(text('gone', '')), required(text('other', ''))] },
-  ],
+  ['BoundedCounter', a.crdt('bounded', BoundedCounter).value, ESCROW],
   ['Stock', a.crdt('stock', Stock).value, ESCROW],
   ['LwwRegister', a.crdt('lww', LwwRegister).value, { set: [PLAIN] }],
   [
@@ -315,8 +316,8 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
 /** Methods that have no parameters, are not public, or belong to topics. */
 const OTHER_METHODS = new Set(
   `constructor close members stats protocols findings aggregates stores seeds values keys entries scores silences
-  notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose isOwn isGone payable count pay
-  computeBalances topic topics broadcast trace`.split(/\s+/),
+  notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose unconfirmed knownReplicas
+  review beforeWrite topic topics broadcast trace`.split(/\s+/),
 )
 
 /** Calls a method, and runs a generator that it returns up to its first item. */

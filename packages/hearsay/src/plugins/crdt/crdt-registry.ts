@@ -43,7 +43,8 @@ export class CrdtRegistry {
       (env, members) => {
         const isNearby = (peer: PeerId): boolean =>
           members.locationOf(peer).region === members.locationOf(env.self).region
-        return new CrdtReplicator(env, settings.name, clock, { ...ports, members, isNearby })
+        const isMember = (node: string): boolean => members.neighbors.some((peer) => membership.nameOf(peer) === node)
+        return new CrdtReplicator(env, settings.name, clock, { ...ports, members, isNearby, isMember })
       },
       { listensTo: [tree, discovery] },
     )

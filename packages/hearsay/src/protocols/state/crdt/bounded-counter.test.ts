@@ -4,9 +4,9 @@ import { createReplicas, exchange } from '../../../../../../test/support/replica
 import { OptionError } from '../../../base/option-error.ts'
 import { BoundedCounter } from './bounded-counter.ts'
 import type { CrdtReplica } from './replica.ts'
-import type { CounterTable } from './counter-table.ts'
+import type { EscrowLedger } from './escrow-ledger.ts'
 
-type TestReplica = CrdtReplica<CounterTable, BoundedCounter>
+type TestReplica = CrdtReplica<EscrowLedger, BoundedCounter>
 
 describe('BoundedCounter', () => {
   it('is never oversold under any sequence of takes, transfers and merges', () => {
@@ -55,18 +55,6 @@ describe('BoundedCounter', () => {
     }
     expect([b.value.take(4), b.value.value]).toEqual([rejection, 15])
     expect([b.value.take(3), b.value.available, b.value.value]).toEqual([{ granted: true }, 0, 12])
-  })
-
-  it("transfers a failed replica's rights once, even if several replicas call inherit", () => {
-    const [a, b, c] = createReplicas(BoundedCounter, 'abc') as [TestReplica, TestReplica, TestReplica]
-    a.value.add(10)
-    a.value.take(4)
-    exchange([a, b, c])
-    for (const { value } of [b, c]) value.inherit('a', 'c')
-    exchange([b, c])
-    expect([b.value.available, c.value.available, c.value.value]).toEqual([0, 6, 6])
-    b.value.inherit('a', 'c')
-    expect(b.value.value).toBe(6)
   })
 
   it('never reads below zero when a decrement arrives before its increment', () => {

@@ -57,6 +57,8 @@ export interface CrdtHooks<S> {
   onRemoteDelta?(delta: S): void
   /** Called when the replicas whose ids start with `prefix` are believed to have stopped. */
   onReplicaGone?(prefix: string): void
+  /** Returns the ids of the replicas in the state. After a sync, `onReplicaGone` is called for those of non-members. */
+  knownReplicas?(): readonly string[]
   /**
    * Called when this replica begins to close, and again whenever the list of successors changes. The application can no
    * longer update the replica, but hooks can, and `onRemoteDelta` is still called. The replica closes once `unconfirmed`

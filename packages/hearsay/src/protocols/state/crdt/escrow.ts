@@ -1,7 +1,13 @@
+import { HearsayError } from '../../../base/errors.ts'
+import { OptionError } from '../../../base/option-error.ts'
 import { validateAmount } from './amount.ts'
 import type { CrdtHooks, ReplicaContext } from './crdt.ts'
-import { validateReplicaId, RESERVED } from './names.ts'
-import { CounterTable } from './counter-table.ts'
+import { type Account, NEW_ACCOUNT, nextVersion, plus, withEntry } from './escrow-account.ts'
+import { handOver, isEmpty, reclaimDelta, removalDelta, volunteer } from './escrow-departures.ts'
+import { EscrowLedger } from './escrow-ledger.ts'
+import { acceptTransfers, completeTransfers, inTransit, send } from './escrow-transfers.ts'
+import { validateReplicaId } from './names.ts'
+import { reserved } from './stock-reserve.ts'
 
 /** A replica and the number of units that it may spend. */
 export interface RightsHolder {
@@ -21,228 +27,261 @@ export interface EscrowRejection {
   readonly holders: readonly RightsHolder[]
 }
 
-/**
- * The column for units that an account has spent. Additions go under the account's own name, transfers under the
- * recipient's.
- */
-const TAKEN = ''
-/** Column prefix, followed by an account name: the total requested from that account. */
-const REQUESTED = `${RESERVED}?`
 /** How long to wait for requested rights before trying another holder: several wide-area round trips. */
 const REQUEST_TIMEOUT_MS = 1000
 
-/** An outstanding request for rights. */
-interface RightsRequest {
-  readonly holder: string
-  /** The total that the holder had transferred to this account before the request. */
-  readonly transferred: number
-  readonly atMs: number
-}
-
-/** An account's remaining rights and the total that it has spent or transferred. */
-export interface Balance {
-  rights: number
-  paid: number
+/** What is derived from all accounts of one version of the ledger. */
+interface Totals {
+  readonly version: number
+  readonly value: number
+  readonly holders: readonly RightsHolder[]
 }
 
 /**
  * Base class of the escrow counters, which never drop below zero although replicas decrement them without coordination.
  *
  * Adding units gives a replica the right to spend as many. A replica that runs short requests rights from the largest
- * holder, which transfers half the difference between their balances, or the shortfall if that is larger.
+ * holder, which transfers half the difference between their balances, or the shortfall if that is larger. A replica
+ * that closes hands its rights over to one that stays.
  */
-export abstract class Escrow implements CrdtHooks<CounterTable> {
-  protected readonly context: ReplicaContext<CounterTable>
+export abstract class Escrow implements CrdtHooks<EscrowLedger> {
+  protected readonly context: ReplicaContext<EscrowLedger>
   readonly #owner: string
-  /** Each account's requested total at the time of the last response to it. */
-  readonly #respondedTotals = new Map<string, number>()
+  /** The id of each replica's last request that was answered. */
+  readonly #answered = new Map<string, number>()
   /** Holders that did not respond to a request. */
   readonly #unresponsive = new Set<string>()
-  #request: RightsRequest | undefined
-  #balances: ReadonlyMap<string, Balance> = new Map()
-  #holders: { readonly of: ReadonlyMap<string, Balance>; readonly list: readonly RightsHolder[] } = {
-    of: this.#balances,
-    list: [],
-  }
-  #version = -1
+  #requestedAtMs = Number.NEGATIVE_INFINITY
+  #cachedTotals: Totals = { version: -1, value: 0, holders: [] }
 
-  constructor(context: ReplicaContext<CounterTable>, owner: string) {
+  constructor(context: ReplicaContext<EscrowLedger>, owner: string) {
     this.context = context
     this.#owner = owner
   }
 
-  /** The total remaining across all replicas, according to the local state. */
+  /**
+   * The total remaining across all replicas, according to the local state. While rights move between other replicas, it
+   * may briefly count them twice or not at all.
+   */
   get value(): number {
-    let sum = 0
-    for (const { rights } of this.balances.values()) sum += rights
-    return Math.max(0, sum) // a decrement may arrive before the increment that it depends on
+    return this.#totals.value
   }
 
   /** The number of units that this replica can spend now. */
   get available(): number {
-    return this.payable(this.account)
+    const { isLeaving, balance } = this.#account
+    return isLeaving ? 0 : balance
+  }
+
+  /**
+   * The replicas that seem to have stopped without completing a handover, each with the rights that it is known to hold.
+   * They may only be partitioned. `value` includes their rights, but no other replica can spend them; see {@link reclaim}.
+   */
+  get stranded(): RightsHolder[] {
+    const { state, replica: self } = this.context
+    return [...state.accounts]
+      .filter(([replica]) => replica !== self && state.isSuspected(replica))
+      .filter(([replica, { isLeaving }]) => !isLeaving || !isEmpty(state, replica))
+      .map(([replica]) => ({ replica, rights: this.#unitsOf(replica) }))
   }
 
   /**
    * Adds units and gives this replica the right to spend them.
    * @throws {OptionError} Unless `amount` is a positive integer.
+   * @throws {HearsayError} `ERR_TOO_LARGE` if this replica would hold more than 2^53 - 1 units; `ERR_CLOSED`.
    */
   add(amount = 1): void {
-    this.count(this.account, this.account, validateAmount(this.#owner, amount))
+    const account = this.#account
+    if (!Number.isSafeInteger(this.#rightsOf(this.context.replica) + validateAmount(this.#owner, amount)))
+      throw new HearsayError('ERR_TOO_LARGE', `cannot add ${amount} units: a replica can hold at most 2^53 - 1`)
+    if (account.isLeaving) throw new HearsayError('ERR_CLOSED', 'this replica has closed or was reclaimed')
+    this.#write({ ...account, balance: account.balance + amount })
   }
 
   /**
-   * Spends `amount` units, or none if this replica holds too few rights. In that case it requests rights from another
-   * replica; retry after the next change.
+   * Spends `amount` units, or none if too few are available. In that case it requests more from its witnesses or from
+   * another replica; retry after the next change.
    * @throws {OptionError} Unless `amount` is a positive integer.
    */
   take(amount = 1): EscrowResult {
-    const result = this.#spend(TAKEN, validateAmount(this.#owner, amount))
-    if (!result.granted) this.#requestRights(amount - result.available, result.holders)
-    return result
+    if (validateAmount(this.#owner, amount) > this.available) {
+      this.#requestRights(amount)
+      return this.#reject(amount)
+    }
+    const account = this.#account
+    return this.#grant({ ...account, balance: account.balance - amount }, amount)
   }
 
   /**
-   * Transfers the right to spend `amount` units to the replica with the id `to`.
+   * Transfers the right to spend `amount` units to the replica with the id `to`. If that replica has closed, the units
+   * come back.
    * @throws {OptionError} If the id is invalid or `amount` is not a positive integer.
    */
   transfer(to: string, amount: number): EscrowResult {
-    return this.#spend(validateReplicaId(this.#owner, to), validateAmount(this.#owner, amount))
+    const { state, replica } = this.context
+    validateReplicaId(this.#owner, to)
+    if (validateAmount(this.#owner, amount) > this.available) return this.#reject(amount)
+    if (to === replica || state.get(to).isLeaving) return { granted: true }
+    return this.#grant(send(this.#account, to, amount), amount)
+  }
+
+  /**
+   * Takes over the rights of replicas that have stopped for good, and removes their accounts.
+   *
+   * **This is the only operation that can oversell.** Units are sold twice if one of the replicas is still running, if
+   * it made sales that this replica has not received (also because this replica was restored from an old backup), or if
+   * two replicas reclaim the same rights concurrently. Call it on one node, as an operator's decision.
+   *
+   * @param replicas - Replica ids, usually from {@link stranded}.
+   * @returns The number of units that this replica has gained.
+   * @throws {OptionError} Unless `replicas` is an array of the ids of other replicas.
+   * @example
+   * const units = tickets.reclaim(tickets.stranded.map(({ replica }) => replica))
+   */
+  reclaim(replicas: readonly string[]): number {
+    const { state, replica: self } = this.context
+    if (!Array.isArray(replicas)) throw new OptionError(this.#owner, 'replicas', replicas, 'an array of replica ids')
+    for (const replica of replicas) {
+      if (validateReplicaId(this.#owner, replica) === self || state.get(replica) === NEW_ACCOUNT)
+        throw new OptionError(this.#owner, 'replica', replica, 'the id of another replica; see `stranded`')
+    }
+    const before = this.#unitsOf(self)
+    this.context.apply(reclaimDelta(state, replicas, self))
+    this.#respond()
+    return this.#unitsOf(self) - before
   }
 
   /** Called by the replica after it has merged a remote change. Not for applications. */
-  onRemoteDelta(delta: CounterTable): void {
-    for (const [requester, name, count] of delta.entries()) {
-      if (name.startsWith(REQUESTED) && this.isOwn(name.slice(REQUESTED.length)))
-        this.#respondToRequest(requester, count)
-    }
+  onRemoteDelta(): void {
+    this.#respond()
   }
 
-  /** Called by the replica when it closes: transfers its remaining rights to the largest holder. Not for applications. */
+  /** Called by the replica when a node seems to have stopped. A false report is safe. Not for applications. */
+  onReplicaGone(prefix: string): void {
+    const { state, replica: self } = this.context
+    const delta = new EscrowLedger()
+    for (const [replica, { incarnation }] of state.accounts)
+      if (replica.startsWith(prefix) && replica !== self && !state.isSuspected(replica))
+        delta.suspect(replica, incarnation)
+    if (delta.version > 0) this.context.apply(delta)
+    this.#respond()
+  }
+
+  /** Called by the replica after it has synced, to find the replicas that have stopped. Not for applications. */
+  knownReplicas(): readonly string[] {
+    return [...this.context.state.accounts.keys()]
+  }
+
+  /** Called by the replica when it closes: starts to hand its rights over. Not for applications. */
   onClose(): void {
-    const { available } = this
-    const [successor] = this.#others()
-    if (available > 0 && successor !== undefined) this.pay(this.account, successor.replica, available)
+    if (!this.#account.isLeaving) this.#respond({ ...this.#account, isLeaving: true, requests: new Map() })
   }
 
-  /** The account that holds this replica's rights. */
-  protected get account(): string {
-    return this.context.replica
+  /** Called by the replica while it closes: describes the rights that it still has to hand over. Not for applications. */
+  unconfirmed(): string | undefined {
+    const { state, replica } = this.context
+    return isEmpty(state, replica) ? undefined : `the rights to ${this.#unitsOf(replica)} units`
   }
 
-  protected isOwn(account: string): boolean {
-    return account === this.account
+  /** Applies the type's own rules to this replica's account after a remote change. */
+  protected review(account: Account): Account {
+    return account
   }
 
-  /** Returns whether the account's replica is known to have stopped. */
-  protected isGone(_account: string): boolean {
-    return false
+  /** Adjusts this replica's account before it is written. */
+  protected beforeWrite(account: Account): Account {
+    return account
   }
 
-  /** Returns how much one of this replica's accounts can spend now. */
-  protected payable(account: string): number {
-    return Math.max(0, this.balances.get(account)?.rights ?? 0)
+  get #account(): Account {
+    return this.context.state.get(this.context.replica)
   }
 
-  /**
-   * Increments a count, saturating at the largest safe integer so that a forged count cannot make other replicas throw.
-   */
-  protected count(row: string, name: string, amount: number): void {
-    const increment = Math.min(amount, Number.MAX_SAFE_INTEGER - this.context.state.get(row, name))
-    if (increment > 0) this.context.apply(this.context.state.incrementDelta(row, name, increment))
+  get #totals(): Totals {
+    const { state, replica: self } = this.context
+    if (this.#cachedTotals.version === state.version) return this.#cachedTotals
+    const replicas = [...state.accounts.keys()]
+    const value = replicas.reduce((sum, replica) => plus(sum, this.#unitsOf(replica)), 0)
+    const holders = replicas
+      .map((replica) => ({ replica, rights: this.#rightsOf(replica) }))
+      .filter(({ replica, rights }) => rights > 0 && replica !== self && state.isActive(replica))
+      .sort((a, b) => b.rights - a.rights)
+    this.#cachedTotals = { version: state.version, value, holders }
+    return this.#cachedTotals
   }
 
-  /** Debits one of this replica's accounts without checking its balance. */
-  protected pay(account: string, name: string, amount: number): void {
+  #rightsOf(replica: string): number {
     const { state } = this.context
-    const before = state.version
-    const balance = this.balances.get(account)
-    this.count(account, name, amount)
-    if (name !== TAKEN || balance === undefined || this.#version !== before) return
-    balance.rights -= amount // updates the cache in place, so that `take` is O(1) in the number of replicas
-    balance.paid += amount
-    this.#version = before + 1
+    return plus(state.get(replica).balance, reserved(state, replica))
   }
 
-  /** The balance of every account, according to the local state. */
-  protected get balances(): ReadonlyMap<string, Balance> {
-    const { version } = this.context.state
-    if (this.#version !== version) {
-      this.#balances = this.computeBalances()
-      this.#version = version
-    }
-    return this.#balances
+  #unitsOf(replica: string): number {
+    return plus(this.#rightsOf(replica), inTransit(this.context.state, replica))
   }
 
-  /** Computes each account's rights: units added and received, minus units spent and transferred. */
-  protected computeBalances(): Map<string, Balance> {
-    const balances = new Map<string, Balance>()
-    const of = (account: string): Balance => {
-      const balance = balances.get(account) ?? { rights: 0, paid: 0 }
-      balances.set(account, balance)
-      return balance
-    }
-    for (const [account, name, count] of this.context.state.entries()) {
-      if (name.startsWith(RESERVED)) continue
-      if (name !== account) {
-        of(account).rights -= count
-        of(account).paid += count
-      }
-      if (name !== TAKEN) of(name).rights += count
-    }
-    return balances
-  }
-
-  #spend(name: string, amount: number): EscrowResult {
-    const { available, account } = this
-    if (amount > available) {
-      return { granted: false, available, holders: this.#others().filter(({ rights }) => rights > 0) }
-    }
-    if (name !== account) this.pay(account, name, amount)
+  #grant(account: Account, amount: number): EscrowResult {
+    this.#write({ ...account, demand: Math.max(0, account.demand - amount) })
     return { granted: true }
   }
 
-  /** Returns the other live accounts, largest holder first. Local spending does not invalidate the cached list. */
-  #others(): readonly RightsHolder[] {
-    const { balances } = this
-    if (this.#holders.of !== balances) this.#holders = { of: balances, list: this.#listOthers(balances) }
-    return this.#holders.list
+  #reject(amount: number): EscrowRejection {
+    const account = this.#account
+    const { value, holders } = this.#totals
+    if (amount > account.demand && amount <= value && !account.isLeaving) this.#write({ ...account, demand: amount })
+    return { granted: false, available: this.available, holders }
   }
 
-  #listOthers(balances: ReadonlyMap<string, Balance>): RightsHolder[] {
-    return [...balances]
-      .filter(([account]) => !this.isOwn(account) && !this.isGone(account))
-      .map(([replica, { rights }]) => ({ replica, rights }))
-      .sort((a, b) => b.rights - a.rights)
+  #write(changed: Account): void {
+    const account = this.beforeWrite(changed)
+    if (account === this.#account && account !== NEW_ACCOUNT) return
+    const delta = new EscrowLedger()
+    delta.put(this.context.replica, { ...account, version: nextVersion(account) })
+    this.context.apply(delta)
+  }
+
+  /** Takes every step that the state calls for, in one write. The first write announces this replica to the others. */
+  #respond(current = this.#account): void {
+    const { state, replica: self } = this.context
+    const incarnation = plus(state.suspectedIncarnation(self), 1)
+    let account = incarnation > current.incarnation ? { ...current, incarnation } : current
+    account = completeTransfers(state, self, acceptTransfers(state, self, account))
+    account = this.#answerRequests(this.review(account))
+    this.#write(handOver(state, self, volunteer(state, account)))
+    const tombstones = removalDelta(state)
+    if (tombstones !== undefined) this.context.apply(tombstones)
   }
 
   /** Requests rights from one holder at a time, largest first. Skips unresponsive holders until all have been tried. */
-  #requestRights(shortfall: number, holders: readonly RightsHolder[]): void {
-    const { state, clock } = this.context
-    const last = this.#request
-    if (last !== undefined) {
-      if (state.get(last.holder, this.account) > last.transferred) this.#unresponsive.clear()
-      else if (Math.abs(clock.wallMs - last.atMs) < REQUEST_TIMEOUT_MS) return
-      else this.#unresponsive.add(last.holder)
-    }
+  #requestRights(amount: number): void {
+    const { state, clock, replica: self } = this.context
+    const account = this.#account
+    const shortfall = amount - this.#rightsOf(self)
+    if (shortfall <= 0 || account.isLeaving) return
+    const [asked] = account.requests.keys()
+    if (asked === undefined) this.#unresponsive.clear()
+    else if (state.isActive(asked) && Math.abs(clock.wallMs - this.#requestedAtMs) < REQUEST_TIMEOUT_MS) return
+    else this.#unresponsive.add(asked)
+    const { holders } = this.#totals
+    if (holders.every(({ replica }) => this.#unresponsive.has(replica))) this.#unresponsive.clear()
     const holder = holders.find(({ replica }) => !this.#unresponsive.has(replica))?.replica
-    this.#request = undefined
-    if (holder === undefined) return this.#unresponsive.clear()
-    this.#request = { holder, transferred: state.get(holder, this.account), atMs: clock.wallMs }
-    this.count(this.account, REQUESTED + holder, shortfall)
+    if (holder === undefined) return
+    this.#requestedAtMs = clock.wallMs
+    const request = { id: nextVersion(account), amount: shortfall }
+    this.#write({ ...account, requests: withEntry(NEW_ACCOUNT.requests, holder, request) })
   }
 
-  /**
-   * Responds to each request once, with the rights available. After a partition the request may be stale and its sender
-   * gone.
-   */
-  #respondToRequest(requester: string, requested: number): void {
-    const shortfall = requested - (this.#respondedTotals.get(requester) ?? 0)
-    if (shortfall <= 0 || this.isGone(requester)) return
-    this.#respondedTotals.set(requester, requested)
-    const { available } = this
-    const half = Math.floor((available - (this.balances.get(requester)?.rights ?? 0)) / 2)
-    const amount = Math.min(available, Math.max(shortfall, half))
-    if (amount > 0) this.pay(this.account, requester, amount)
+  /** Answers each request once, as soon as there is a balance to share. */
+  #answerRequests(before: Account): Account {
+    const { state, replica: self } = this.context
+    let account = before
+    for (const requester of this.#answered.keys()) if (!state.accounts.has(requester)) this.#answered.delete(requester)
+    for (const [requester, { requests, balance }] of state.accounts) {
+      const request = requests.get(self)
+      if (request === undefined || request.id === this.#answered.get(requester) || !state.isActive(requester)) continue
+      const amount = Math.min(account.balance, Math.max(request.amount, Math.floor((account.balance - balance) / 2)))
+      if (amount > 0) account = send(account, requester, amount)
+      if (amount > 0 || account.reserve === undefined) this.#answered.set(requester, request.id)
+    }
+    return account
   }
 }

@@ -2,11 +2,10 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createReplicas, exchange } from '../../../../../../test/support/replicas.ts'
 import type { CrdtReplica } from './replica.ts'
-import { RESERVED } from './names.ts'
 import { Stock } from './stock.ts'
-import type { CounterTable } from './counter-table.ts'
+import type { EscrowLedger } from './escrow-ledger.ts'
 
-type TestReplica = CrdtReplica<CounterTable, Stock>
+type TestReplica = CrdtReplica<EscrowLedger, Stock>
 
 /** Returns replicas that know each other's accounts. */
 function shops(names: string): TestReplica[] {
@@ -67,6 +66,19 @@ describe('Stock', () => {
     expect(sold).toBe(75)
   })
 
+  it('elects another heir if the first two witnesses have crashed too', () => {
+    const all = shops('abcdef')
+    const live = all.slice(3)
+    all[0]?.value.add(100)
+    settle(all)
+    for (const name of 'abc') {
+      for (const { value } of live) value.onReplicaGone(name)
+      settle(live)
+    }
+    expect(live[0]?.value.stranded.find(({ replica }) => replica === 'a')?.rights).toBe(25)
+    expect(live[1]?.value.take(100)).toMatchObject({ holders: [{ replica: 'd', rights: 75 }] })
+  })
+
   it('loses nothing when a partitioned replica is presumed dead', () => {
     const all = shops('abcdef')
     const [lost, ...others] = all as [TestReplica, ...TestReplica[]]
@@ -88,8 +100,7 @@ describe('Stock', () => {
     leaving.value.add(100)
     settle(all)
     leaving.value.onClose()
-    for (const copy of others) copy.receive(leaving.encode())
-    settle(others)
+    settle(all)
     expect(leaving.value.available).toBe(0)
     expect(others.reduce((sum, { value }) => sum + value.available, 0)).toBeGreaterThan(0)
     expect(others[0]?.value.value).toBe(100)
@@ -100,36 +111,4 @@ describe('Stock', () => {
     alone.value.add(3)
     expect([alone.value.take(3).granted, alone.value.take().granted]).toEqual([true, false])
   })
-
-  it('tolerates forged counts', () => {
-    const name = fc.constantFrom(
-      '',
-      'a',
-      'b',
-      'c',
-      ...'#^>~$'.split('').map(reserved),
-      ...'@=!?'.split('').flatMap(toAny),
-    )
-    const count = fc.oneof(fc.nat(9), fc.constantFrom(Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER - 1))
-    const forged = fc.array(fc.tuple(fc.constantFrom('a', 'b', 'c'), name, count), { minLength: 1, maxLength: 20 })
-    fc.assert(
-      fc.property(forged, (counts) => {
-        const all = shops('abc')
-        const liar = createReplicas(Stock, 'z')[0] as TestReplica
-        for (const [row, operation, amount] of counts) liar.state.raise(row, operation, amount)
-        for (const shop of all) shop.receive(liar.encode())
-        for (const shop of all) shop.value.take(3)
-        settle(all)
-        for (const shop of all) expect(shop.value.available).toBeGreaterThanOrEqual(0)
-      }),
-    )
-  })
 })
-
-function reserved(sign: string): string {
-  return `${RESERVED}${sign}`
-}
-
-function toAny(sign: string): string[] {
-  return ['a', 'b', 'c'].map((name) => reserved(sign) + name)
-}

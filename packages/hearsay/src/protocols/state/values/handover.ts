@@ -12,11 +12,14 @@ export class Handover {
   readonly #value: ValueSync
   readonly #search: PeerSearch
   readonly #release: WriterIdRelease
+  readonly #unconfirmed: () => string | undefined
   /** The sequence number of the last local change. Later remote changes are the responsibility of their senders. */
   #changedAt: number
   #announced: string | undefined
 
-  constructor(value: ValueSync, search: PeerSearch) {
+  /** @param unconfirmed - Describes what the type's own protocol has not handed over yet. */
+  constructor(value: ValueSync, search: PeerSearch, unconfirmed: () => string | undefined) {
+    this.#unconfirmed = unconfirmed
     this.#value = value
     this.#search = search
     this.#release = new WriterIdRelease(value)
@@ -26,10 +29,10 @@ export class Handover {
 
   /** What to report if the handover ends now, or undefined if it only waits for the sake of writer ids. */
   get failure(): HandoverFailure | undefined {
-    if (this.#isConfirmed && this.#value.replica.hooks.unconfirmed?.() === undefined) return undefined
+    if (this.#isConfirmed && this.#unconfirmed() === undefined) return undefined
     const hasPeer = this.#value.peers.live.some(({ canTakeOver, problem }) => canTakeOver && problem?.cause !== 'type')
     const reason = hasPeer ? 'timeout' : 'no-peer'
-    return { reason, detail: this.#value.replica.hooks.unconfirmed?.() }
+    return { reason, detail: this.#unconfirmed() }
   }
 
   /** Whether all replicas have been found, and none of them can take over. */
@@ -54,7 +57,7 @@ export class Handover {
     const value = this.#value
     const successors = this.#successors
     this.#announce(successors.map(({ replica }) => replica))
-    if (value.replica.hooks.unconfirmed?.() !== undefined) {
+    if (this.#unconfirmed() !== undefined) {
       // the type's protocol may need any peer, and the broadcast tree may not reach this node yet
       this.#search.poll()
       for (const peer of this.#search.found) if (isPeriodic || peer.confirmed < this.#changedAt) value.push(peer)

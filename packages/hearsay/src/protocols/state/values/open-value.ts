@@ -2,7 +2,7 @@ import { randomUint48 } from '../../../base/rng.ts'
 import type { Env, TimerId } from '../../../core/env.ts'
 import type { HybridClock } from '../clocks/hybrid-clock.ts'
 import type { Crdt, CrdtState } from '../crdt/crdt.ts'
-import { CrdtReplica } from '../crdt/replica.ts'
+import { CrdtReplica, type UntypedReplica } from '../crdt/replica.ts'
 import { AntiEntropySchedule } from './anti-entropy-schedule.ts'
 import { CatchUp } from './catch-up.ts'
 import { DeltaBuffer } from './delta-buffer.ts'
@@ -23,6 +23,8 @@ export const VALUE_TIMERS = { flush: 0, antiEntropy: 1, step: 2 } as const
 const STEP_INTERVAL_MS = 250
 /** How long a catch-up may take before it is reported: enough for the largest state at 5 Mbit/s. */
 const CATCH_UP_TIMEOUT_MS = 60_000
+/** How long a type's own handover waits to hear of a member that has just joined: ten rounds of gossip. */
+const NEW_MEMBER_TIMEOUT_MS = 2000
 
 /** What the open values of one node share. */
 export interface ValueHost {
@@ -66,6 +68,8 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   #catchUpStartedAt: number | undefined
   #handover: Handover | undefined
   #waitsForSuccessor = false
+  /** When the handover last had a chance to find a successor, or undefined if this node has had no members. */
+  #hopefulAt: number | undefined
   #predecessors: Predecessor[] = []
   #antiEntropyTimer: TimerId = 0
   #stepTimer: TimerId | undefined
@@ -104,9 +108,14 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     return delta
   }
 
-  /** Continues the handover of the replica that this one replaces. */
+  /** This replica, and the earlier ones of this node that are still handing over. */
+  get replicas(): UntypedReplica[] {
+    return [...this.#predecessors.map(({ replica }) => replica), this.sync.replica]
+  }
+
+  /** Continues the handover of the replicas that this one replaces. */
   succeed(previous: UntypedValue): void {
-    this.#predecessors.push(new Predecessor(previous.sync.replica, this.sync, this.#host.env.now()))
+    this.#predecessors = previous.replicas.map((replica) => new Predecessor(replica, this.sync))
     for (const { id } of previous.sync.peers.live) this.sync.peers.add(id)
     const old = previous as OpenValue<S, Api>
     if (old.#idSearch !== undefined) this.#idSearch = new WriterIdSearch(this.sync, this.#host.ports, old.#idSearch)
@@ -132,7 +141,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   handOver(waitsForSuccessor: boolean): void {
     this.#waitsForSuccessor = waitsForSuccessor
     this.verification = undefined
-    this.#handover ??= new Handover(this.sync, this.#newSearch())
+    this.#handover ??= new Handover(this.sync, this.#newSearch(), () => this.#unconfirmed())
     this.step(true)
   }
 
@@ -187,7 +196,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
 
   #step(isPeriodic: boolean): void {
     const { env } = this.#host
-    if (isPeriodic) this.#predecessors = this.#predecessors.filter((predecessor) => !predecessor.step(env.now()))
+    if (isPeriodic) this.#stepPredecessors()
     if (this.#catchUp !== undefined) this.#stepCatchUp(this.#catchUp, isPeriodic)
     this.#idSearch?.step(env.now(), this.#journal !== undefined)
     if (this.verification?.step()) this.verification = undefined
@@ -200,20 +209,49 @@ export class OpenValue<S extends CrdtState<S>, Api> {
       this.#stepTimer ??= env.setTimer(STEP_INTERVAL_MS, VALUE_TIMERS.step, this.id)
   }
 
-  /** During a deploy, a member that is not closing may be about to open the value. */
+  #stepPredecessors(): void {
+    const remaining = this.#predecessors.filter((predecessor) => !predecessor.step())
+    if (remaining.length < this.#predecessors.length) this.#handover?.onLocalChange() // peers must confirm their last updates
+    this.#predecessors = remaining
+  }
+
+  #unconfirmed(): string | undefined {
+    return this.replicas.flatMap(({ hooks }) => hooks.unconfirmed?.() ?? []).join(' and ') || undefined
+  }
+
+  /** Reports this node's earlier replicas as stopped, and those of nodes that were gone before this replica opened. */
+  #reportGoneNodes(): void {
+    const { ports, node } = this.#host
+    const nodes = new Set(this.replica.hooks.knownReplicas?.().map((id) => id.slice(0, id.lastIndexOf('/'))))
+    for (const other of nodes) if (other !== node && ports.isMember?.(other) === false) this.onNodeGone(other)
+    this.onNodeGone(node)
+  }
+
+  /**
+   * During a deploy, a member that is not closing may be about to open the value, and the replacement of a closing peer
+   * may have joined without this node's knowledge.
+   */
   #isHopeless({ hasNoSuccessor, closingPeers }: Handover): boolean {
-    return hasNoSuccessor && (!this.#waitsForSuccessor || closingPeers >= this.#host.ports.members.neighbors.length)
+    const members = this.#host.ports.members.neighbors.length
+    const now = this.#host.env.now()
+    if (!hasNoSuccessor || (this.#waitsForSuccessor && closingPeers < members)) {
+      if (members > 0) this.#hopefulAt = now
+      return false
+    }
+    return (
+      this.#unconfirmed() === undefined || now >= (this.#hopefulAt ?? Number.NEGATIVE_INFINITY) + NEW_MEMBER_TIMEOUT_MS
+    )
   }
 
   #stepCatchUp(catchUp: CatchUp, isPeriodic: boolean): void {
-    const { env, ports, node } = this.#host
+    const { env, ports } = this.#host
     const { name } = this.sync
     if (!(ports.hasJoined?.() ?? true)) this.#catchUpStartedAt = env.now()
     if (catchUp.step(isPeriodic)) {
       this.#catchUp = undefined
       this.#catchUpStartedAt = undefined
       this.sync.isSynced = true
-      if (!this.sync.isClosing) this.onNodeGone(node) // marks this node's earlier replicas as stopped
+      if (!this.sync.isClosing) this.#reportGoneNodes()
       return env.emit({ type: 'value-ready', name })
     }
     const { problem } = catchUp

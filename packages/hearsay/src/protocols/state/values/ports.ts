@@ -11,6 +11,8 @@ export interface CrdtReplicatorPorts {
   readonly members: Peers
   /** Returns whether this node has joined its cluster, so that `members` is complete. Default: always. */
   hasJoined?(): boolean
+  /** Returns whether the node with this name is one of `members`. Default: unknown. */
+  isMember?(node: string): boolean
   /** Returns whether a peer is in this node's region. Default: all are. */
   isNearby?(peer: PeerId): boolean
 }

@@ -1,0 +1,61 @@
+import { type Account, nextVersion, plus, type Transfer, withEntry } from './escrow-account.ts'
+import type { EscrowLedger } from './escrow-ledger.ts'
+
+/** Moves `amount` units from the account's balance into its transfer to the replica `to`. */
+export function send(account: Account, to: string, amount: number): Account {
+  const { id, amount: before } = account.sent.get(to) ?? { id: nextVersion(account), amount: 0 }
+  const sent = withEntry(account.sent, to, { id, amount: plus(before, amount) })
+  return { ...account, balance: account.balance - amount, sent }
+}
+
+/** Credits the transfers to `self`, and drops the receipts that their senders no longer need. */
+export function acceptTransfers(ledger: EscrowLedger, self: string, before: Account): Account {
+  let account = before
+  for (const [sender, receipt] of account.received) {
+    if (!isReceiptNeeded(ledger, self, sender, receipt))
+      account = { ...account, received: withEntry(account.received, sender, undefined) }
+  }
+  if (account.isLeaving) return account
+  for (const [sender, { sent }] of ledger.accounts) {
+    const transfer = sent.get(self)
+    const amount = transfer === undefined ? 0 : unaccepted(transfer, account.received.get(sender))
+    if (amount === 0) continue
+    account = {
+      ...account,
+      balance: plus(account.balance, amount),
+      received: withEntry(account.received, sender, transfer),
+      requests: withEntry(account.requests, sender, undefined),
+    }
+  }
+  return account
+}
+
+/** Drops the transfers from `self` that were accepted, and takes back those that a leaving replica never will accept. */
+export function completeTransfers(ledger: EscrowLedger, self: string, before: Account): Account {
+  let account = before
+  for (const [to, transfer] of account.sent) {
+    const recipient = ledger.get(to)
+    const amount = unaccepted(transfer, recipient.received.get(self))
+    if (amount > 0 && !recipient.isLeaving) continue
+    account = { ...account, balance: plus(account.balance, amount), sent: withEntry(account.sent, to, undefined) }
+  }
+  return account
+}
+
+/** Returns the units that `sender` has sent and that their recipients are not known to have accepted. */
+export function inTransit(ledger: EscrowLedger, sender: string): number {
+  let sum = 0
+  for (const [to, transfer] of ledger.get(sender).sent) sum += unaccepted(transfer, ledger.get(to).received.get(sender))
+  return sum
+}
+
+/** Returns whether the sender may still have to read a receipt of `recipient`. */
+export function isReceiptNeeded(ledger: EscrowLedger, recipient: string, sender: string, { id }: Transfer): boolean {
+  const { version, sent } = ledger.get(sender)
+  return version < id || sent.get(recipient)?.id === id
+}
+
+function unaccepted({ id, amount }: Transfer, receipt: Transfer | undefined): number {
+  if (receipt === undefined || receipt.id < id) return amount
+  return receipt.id === id ? Math.max(0, amount - receipt.amount) : 0
+}

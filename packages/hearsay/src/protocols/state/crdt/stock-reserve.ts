@@ -1,0 +1,76 @@
+import { type Account, MAX_WITNESSES, nextVersion, plus, type Reserve, UNLIMITED } from './escrow-account.ts'
+import type { EscrowLedger } from './escrow-ledger.ts'
+import { Tally } from './stock-votes.ts'
+
+/** The fraction of its units that a replica keeps outside its reserve. This bounds what a crash can lose. */
+const BALANCE_FRACTION = 1 / 4
+
+/** Returns the units in a replica's reserve that no heir has taken. */
+export function reserved(ledger: EscrowLedger, owner: string): number {
+  const { reserve } = ledger.get(owner)
+  return reserve === undefined ? 0 : remainder(reserve, new Tally(ledger, owner, reserve).inherited)
+}
+
+/** Withdraws what the witnesses have granted. Ends a reserve that is empty, dissolved or inherited. */
+export function withdraw(ledger: EscrowLedger, owner: string, account: Account): Account {
+  const { reserve, balance } = account
+  if (reserve === undefined) return account
+  const { granted, inherited } = new Tally(ledger, owner, reserve)
+  if (inherited !== undefined || granted >= reserve.deposited)
+    return { ...account, balance: plus(balance, remainder(reserve, inherited)), reserve: undefined }
+  if (granted <= reserve.withdrawn) return account
+  const withdrawn = granted
+  return { ...account, balance: plus(balance, withdrawn - reserve.withdrawn), reserve: { ...reserve, withdrawn } }
+}
+
+/** Keeps the balance between an eighth and a quarter of the replica's units, or at its demand if that is larger. */
+export function rebalance(ledger: EscrowLedger, owner: string, account: Account): Account {
+  const { balance, demand, reserve } = account
+  const total = plus(balance, reserve === undefined ? 0 : remainder(reserve))
+  const needed = Math.min(demand, total)
+  const target = Math.max(needed, Math.ceil(total * BALANCE_FRACTION))
+  if (balance > target && !account.isLeaving) return deposit(ledger, owner, account, balance - target)
+  if (reserve === undefined || reserve.requested === UNLIMITED) return account
+  const expected = balance + Math.max(0, reserve.requested - reserve.withdrawn)
+  if (expected >= Math.max(needed, target / 2)) return account
+  return { ...account, reserve: { ...reserve, requested: plus(reserve.withdrawn, target - balance) } }
+}
+
+/** Asks to dissolve the reserve if its owner is leaving or needs other witnesses. `rebalance` then opens a new one. */
+export function reviewWitnesses(ledger: EscrowLedger, owner: string, account: Account): Account {
+  const { reserve } = account
+  if (reserve === undefined || reserve.requested === UNLIMITED) return account
+  if (!account.isLeaving && !needsOtherWitnesses(ledger, owner, reserve)) return account
+  return { ...account, reserve: { ...reserve, requested: UNLIMITED } }
+}
+
+/** With too few reachable witnesses, the attempt would fail, and would only cost the votes of those that can be reached. */
+function needsOtherWitnesses(ledger: EscrowLedger, owner: string, reserve: Reserve): boolean {
+  const { witnesses } = reserve
+  const tally = new Tally(ledger, owner, reserve)
+  const unusable = witnesses.filter((witness) => !ledger.isActive(witness) || tally.voteOf(witness)?.heir !== undefined)
+  if (unusable.length === 0)
+    return witnesses.length < MAX_WITNESSES && chooseWitnesses(ledger, owner).length > witnesses.length
+  return 2 * unusable.filter((witness) => tally.grantOf(witness) < UNLIMITED).length <= witnesses.length
+}
+
+function remainder({ deposited, withdrawn }: Reserve, inherited = 0): number {
+  return Math.max(0, deposited - withdrawn - inherited)
+}
+
+function deposit(ledger: EscrowLedger, owner: string, account: Account, excess: number): Account {
+  const witnesses = account.reserve?.witnesses ?? chooseWitnesses(ledger, owner)
+  if (witnesses.length < 2) return account // a single witness would be a single point of failure
+  const reserve = account.reserve ?? { id: nextVersion(account), witnesses, deposited: 0, requested: 0, withdrawn: 0 }
+  const deposited = plus(reserve.deposited, excess)
+  if (deposited === reserve.deposited) return account
+  return { ...account, balance: account.balance - (deposited - reserve.deposited), reserve: { ...reserve, deposited } }
+}
+
+/** Picks the active replicas that follow `owner` on the ring of ids, which spreads the load evenly. */
+function chooseWitnesses(ledger: EscrowLedger, owner: string): string[] {
+  return [...ledger.accounts.keys()]
+    .filter((replica) => replica !== owner && ledger.isActive(replica))
+    .sort((a, b) => Number(a < owner) - Number(b < owner) || (a < b ? -1 : 1))
+    .slice(0, MAX_WITNESSES)
+}

@@ -1,0 +1,108 @@
+import { type Account, plus, type Reserve, UNLIMITED, type Vote, withEntry } from './escrow-account.ts'
+import type { EscrowLedger } from './escrow-ledger.ts'
+
+/** The votes of the witnesses on one reserve, as far as they are known locally. */
+export class Tally {
+  readonly #ledger: EscrowLedger
+  readonly #owner: string
+  readonly #reserve: Reserve
+
+  constructor(ledger: EscrowLedger, owner: string, reserve: Reserve) {
+    this.#ledger = ledger
+    this.#owner = owner
+    this.#reserve = reserve
+  }
+
+  /** The total that at least half of the witnesses allow the owner to withdraw. */
+  get granted(): number {
+    const { witnesses } = this.#reserve
+    const grants = witnesses.map((witness) => this.grantOf(witness)).sort((a, b) => b - a)
+    return grants[(witnesses.length - 1) >> 1] as number
+  }
+
+  /** The units that an heir has taken, or undefined if none has. */
+  get inherited(): number | undefined {
+    return this.#reserve.witnesses.map((witness) => this.voteOf(witness)?.inherited).find((n) => n !== undefined)
+  }
+
+  /** The first active witness that has named itself as the heir. */
+  get candidate(): string | undefined {
+    return this.#reserve.witnesses.find((name) => this.voteOf(name)?.heir === name && this.#ledger.isActive(name))
+  }
+
+  voteOf(witness: string): Vote | undefined {
+    const vote = this.#ledger.get(witness).votes.get(this.#owner)
+    return vote?.reserve === this.#reserve.id ? vote : undefined
+  }
+
+  /** Returns the units that `candidate` may inherit, or undefined unless more than half of the witnesses support it. */
+  inheritanceOf(candidate: string): number | undefined {
+    const { witnesses, deposited } = this.#reserve
+    const supporters = witnesses.filter((witness) => this.#choiceOf(witness) === candidate)
+    const grants = supporters.map((witness) => this.voteOf(witness)?.granted ?? UNLIMITED).sort((a, b) => a - b)
+    const limit = grants[witnesses.length >> 1]
+    return limit === undefined ? undefined : Math.max(0, deposited - limit)
+  }
+
+  /** Returns a witness's limit. One whose vote can never support an heir has no reason to limit the owner. */
+  grantOf(witness: string): number {
+    const choice = this.#choiceOf(witness)
+    if (this.#ledger.get(choice).isLeaving && this.voteOf(choice)?.heir === undefined) return UNLIMITED
+    return this.voteOf(witness)?.granted ?? 0
+  }
+
+  /** Follows a vote through the candidates that have withdrawn in favor of another. Without a vote, returns `witness`. */
+  #choiceOf(witness: string): string {
+    let choice = witness
+    for (let left = this.#reserve.witnesses.length; left > 0; left--) choice = this.voteOf(choice)?.heir ?? choice
+    return choice
+  }
+}
+
+/** Acts as a witness: grants withdrawals, votes for the heir of a stopped replica, and inherits if elected. */
+export function castVotes(ledger: EscrowLedger, self: string, before: Account): Account {
+  let account = before
+  for (const [owner, vote] of account.votes) {
+    const isBinding = vote.heir !== undefined && (vote.heir !== self || vote.inherited !== undefined)
+    if (!isVoteNeeded(ledger, owner, vote) || (account.isLeaving && !isBinding))
+      account = { ...account, votes: withEntry(account.votes, owner, undefined) }
+  }
+  if (account.isLeaving) return account
+  for (const [owner, { reserve }] of ledger.accounts) {
+    if (reserve?.witnesses.includes(self) !== true) continue
+    const vote = nextVote(ledger, self, owner, reserve)
+    if (vote === undefined) continue
+    const balance = plus(account.balance, vote.inherited ?? 0)
+    account = { ...account, balance, votes: withEntry(account.votes, owner, vote) }
+  }
+  return account
+}
+
+/** Returns whether the reserve that a vote refers to may still exist. */
+export function isVoteNeeded(ledger: EscrowLedger, owner: string, vote: Vote): boolean {
+  const { version, reserve } = ledger.get(owner)
+  return version < vote.reserve || reserve?.id === vote.reserve
+}
+
+/** Returns the new vote of `self`, or undefined if it stays as it is. */
+function nextVote(ledger: EscrowLedger, self: string, owner: string, reserve: Reserve): Vote | undefined {
+  const tally = new Tally(ledger, owner, reserve)
+  const vote = tally.voteOf(self) ?? { reserve: reserve.id, granted: 0, heir: undefined, inherited: undefined }
+  if (vote.granted === UNLIMITED || vote.inherited !== undefined) return undefined
+  const { candidate } = tally
+  if (vote.heir === self) {
+    const inherited = tally.inheritanceOf(self)
+    if (inherited !== undefined) return { ...vote, inherited }
+    const isOutranked = reserve.witnesses.indexOf(candidate ?? self) < reserve.witnesses.indexOf(self)
+    return isOutranked ? { ...vote, heir: candidate } : undefined
+  }
+  if (vote.heir !== undefined) return undefined
+  if (candidate !== undefined) return { ...vote, heir: candidate }
+  if (!ledger.isSuspected(owner))
+    return reserve.requested > vote.granted ? { ...vote, granted: reserve.requested } : undefined
+  const first = reserve.witnesses.find((name) => {
+    const { granted, heir } = tally.voteOf(name) ?? {}
+    return ledger.isActive(name) && granted !== UNLIMITED && heir === undefined
+  })
+  return first === self ? { ...vote, heir: self } : undefined
+}
