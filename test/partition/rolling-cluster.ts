@@ -1,6 +1,7 @@
 import { deriveSeed, randomInt, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
+import type { RunOutcome } from '../support/seed.ts'
 
 /** One step of a rolling restart. */
 export interface Replacement {
@@ -11,6 +12,11 @@ export interface Replacement {
   readonly isSurge?: boolean
   readonly keepsName?: boolean
   readonly keepsAddress?: boolean
+}
+
+/** The outcome of a run. Its faults are the replaced nodes. */
+export interface RolloutOutcome extends RunOutcome {
+  readonly slowestStartMs: number
 }
 
 const PARTITION = { expected: 5, policy: 'read-only-minority' } as const
@@ -35,7 +41,7 @@ export class RollingCluster {
   #sides = [0, 0, 0, 0, 0]
   /** When the current partition began. Undefined if there never was one. */
   #splitAt: number | undefined
-  #names = 0
+  #replaced = 0
 
   /** Starts a cluster, and waits until all nodes may write. */
   static async form(seed: number, loss = 0, maxLatencyMs = 2): Promise<RollingCluster> {
@@ -52,9 +58,11 @@ export class RollingCluster {
     net.simulation.network.addRule((from, to) => (this.#sideOf(from) === this.#sideOf(to) ? 'pass' : 'drop'))
   }
 
-  /** The violations so far. */
-  get violations(): string[] {
-    return [...this.#violations]
+  /** The outcome so far. */
+  get outcome(): RolloutOutcome {
+    const { nodes, slowestStartMs, net } = this
+    const failure = [...this.#violations].join('; ') || undefined
+    return { nodes: nodes.length, faults: this.#replaced, slowestStartMs, traceHash: net.traceHash, failure }
   }
 
   /** Replaces the oldest nodes. Does not wait for the new ones to join. */
@@ -87,7 +95,7 @@ export class RollingCluster {
     for (let second = 0; second < 120 && !this.nodes.every(isAgreed); second++) await this.net.advance(1000)
     if (!this.nodes.every(isAgreed))
       this.#violations.add(`no recovery: ${JSON.stringify(this.nodes.map(({ partition }) => partition?.view))}`)
-    return this.violations
+    return [...this.#violations]
   }
 
   async #leave(node: HearsayNode): Promise<void> {
@@ -96,7 +104,8 @@ export class RollingCluster {
   }
 
   async #start(old: HearsayNode, keepsName: boolean, keepsAddress: boolean): Promise<void> {
-    const name = keepsName ? old.name : `new-${this.#names++}`
+    this.#replaced++
+    const name = keepsName ? old.name : `new-${this.#replaced}`
     const options = { name, join: this.nodes.map(({ address }) => address), partition: PARTITION }
     const node = await (keepsAddress ? this.net.restart(old, options) : this.net.createNode(options))
     this.#slots[this.net.indexOf(node)] = this.#slots[this.net.indexOf(old)] as number
@@ -126,21 +135,22 @@ export class RollingCluster {
   }
 }
 
-/** Runs random replacements on a network without partitions. Returns the violations. */
-export async function runRollout(seed: number): Promise<string[]> {
+/** Runs random replacements on a network without partitions. */
+export async function runRollout(seed: number, steps = 15): Promise<RolloutOutcome> {
   const pick = picker(seed)
   const cluster = await RollingCluster.form(seed, pick(0, 0.02, 0.05), pick(2, 20, 100))
-  for (let i = 0; i < 15; i++) await cluster.replace(randomReplacement(pick))
-  return cluster.finish()
+  for (let i = 0; i < steps; i++) await cluster.replace(randomReplacement(pick))
+  await cluster.finish()
+  return cluster.outcome
 }
 
 /**
- * Runs random replacements while partitions come and go. Returns the violations.
+ * Runs random replacements while partitions come and go.
  *
  * With an even seed, all nodes of a side may leave together. That is the same as a crash to the other side, so only safety
  * is checked. Otherwise, each side keeps a node, and the cluster must recover.
  */
-export async function runPartitionedRollout(seed: number): Promise<string[]> {
+export async function runPartitionedRollout(seed: number): Promise<RolloutOutcome> {
   const pick = picker(seed)
   const mustRecover = seed % 2 === 1
   const cluster = await RollingCluster.form(seed, pick(0, 0.05), pick(2, 50))
@@ -153,9 +163,11 @@ export async function runPartitionedRollout(seed: number): Promise<string[]> {
     net.setTimeout(() => cluster.split(chooseSide), delayMs)
     while (net.now < endsAt) await cluster.replace({ ...randomReplacement(pick), ...(mustRecover && { count: 1 }) })
   }
-  if (!mustRecover) return cluster.violations
-  cluster.split(() => 0)
-  return cluster.finish()
+  if (mustRecover) {
+    cluster.split(() => 0)
+    await cluster.finish()
+  }
+  return cluster.outcome
 }
 
 type Pick = <T>(...choices: readonly T[]) => T

@@ -1,7 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { RollingCluster, runPartitionedRollout, runRollout } from '../../../../../test/partition/rolling-cluster.ts'
-
-const SEEDS = [1, 2]
+import { RollingCluster } from '../../../../../test/partition/rolling-cluster.ts'
 
 describe('a rolling restart', () => {
   // regression: rolling-restart-read-only
@@ -32,14 +30,6 @@ describe('a rolling restart', () => {
     for (const node of cluster.nodes.splice(3)) cluster.net.cutPower(node)
     for (let i = 0; i < 6; i++) await cluster.replace({ count: 1, pauseMs: 0 })
     expect(await cluster.finish()).toEqual([])
-  })
-
-  it.each(SEEDS)('keeps every node writable in any order, seed %i', async (seed) => {
-    expect(await runRollout(seed)).toEqual([])
-  })
-
-  it.each(SEEDS)('never gives two sides of a partition the majority, and recovers, seed %i', async (seed) => {
-    expect(await runPartitionedRollout(seed)).toEqual([])
   })
 })
 
