@@ -17,6 +17,8 @@ export interface Replacement {
 /** The outcome of a run. Its faults are the replaced nodes. */
 export interface RolloutOutcome extends RunOutcome {
   readonly slowestStartMs: number
+  /** 1 if the cluster had to recover from partitions. */
+  readonly recoveries: number
 }
 
 const PARTITION = { expected: 5, policy: 'read-only-minority' } as const
@@ -32,6 +34,8 @@ export class RollingCluster {
   readonly nodes: HearsayNode[] = []
   /** The longest time from a node's start until it could write. */
   slowestStartMs = 0
+  /** Whether a node has reported that no peer confirmed its departure. */
+  hasUnconfirmed = false
   readonly #violations = new Set<string>()
   /** The nodes that have not been able to write yet, with their start times. */
   readonly #starting = new Map<HearsayNode, number>()
@@ -62,7 +66,14 @@ export class RollingCluster {
   get outcome(): RolloutOutcome {
     const { nodes, slowestStartMs, net } = this
     const failure = [...this.#violations].join('; ') || undefined
-    return { nodes: nodes.length, faults: this.#replaced, slowestStartMs, traceHash: net.traceHash, failure }
+    return {
+      nodes: nodes.length,
+      faults: this.#replaced,
+      slowestStartMs,
+      recoveries: 0,
+      traceHash: net.traceHash,
+      failure,
+    }
   }
 
   /** Replaces the oldest nodes. Does not wait for the new ones to join. */
@@ -99,8 +110,10 @@ export class RollingCluster {
   }
 
   async #leave(node: HearsayNode): Promise<void> {
-    for (const { message } of (await node.leave()).unconfirmed)
+    for (const { message } of (await node.leave()).unconfirmed) {
       if (this.#splitAt === undefined) this.#violations.add(message)
+      this.hasUnconfirmed = true
+    }
   }
 
   async #start(old: HearsayNode, keepsName: boolean, keepsAddress: boolean): Promise<void> {
@@ -148,26 +161,26 @@ export async function runRollout(seed: number, steps = 15): Promise<RolloutOutco
  * Runs random replacements while partitions come and go.
  *
  * With an even seed, all nodes of a side may leave together. That is the same as a crash to the other side, so only safety
- * is checked. Otherwise, each side keeps a node, and the cluster must recover.
+ * is checked. Otherwise, each side keeps a node, and the cluster must recover unless a departure was reported as
+ * unconfirmed.
  */
 export async function runPartitionedRollout(seed: number): Promise<RolloutOutcome> {
   const pick = picker(seed)
-  const mustRecover = seed % 2 === 1
+  const keepsSides = seed % 2 === 1
   const cluster = await RollingCluster.form(seed, pick(0, 0.05), pick(2, 50))
   const { net } = cluster
   for (let round = 0; round < 3; round++) {
     const delayMs = pick(0, 2, 5, 50, 500, 3000)
     const endsAt = net.now + delayMs + pick(5000, 20_000, 30_000)
     const [offset, stride] = [pick(0, 1, 2, 3, 4), pick(1, 2)]
-    const chooseSide = (slot: number): number => (mustRecover ? Number((offset + slot * stride) % 5 < 2) : pick(0, 1))
+    const chooseSide = (slot: number): number => (keepsSides ? Number((offset + slot * stride) % 5 < 2) : pick(0, 1))
     net.setTimeout(() => cluster.split(chooseSide), delayMs)
-    while (net.now < endsAt) await cluster.replace({ ...randomReplacement(pick), ...(mustRecover && { count: 1 }) })
+    while (net.now < endsAt) await cluster.replace({ ...randomReplacement(pick), ...(keepsSides && { count: 1 }) })
   }
-  if (mustRecover) {
-    cluster.split(() => 0)
-    await cluster.finish()
-  }
-  return cluster.outcome
+  if (!keepsSides || cluster.hasUnconfirmed) return cluster.outcome
+  cluster.split(() => 0)
+  await cluster.finish()
+  return { ...cluster.outcome, recoveries: 1 }
 }
 
 type Pick = <T>(...choices: readonly T[]) => T

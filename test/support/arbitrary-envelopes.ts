@@ -130,8 +130,7 @@ const configurations = {
   ...sightings,
   agreed: configuration,
   proposed: few(configuration),
-  left: parts,
-  restarted: parts,
+  ended: few(fc.record({ instanceId: uint, hasLeft: flag, ageMs: uint })),
 }
 const agedPeers = few(fc.record({ peer, age: uint }))
 const digest = {

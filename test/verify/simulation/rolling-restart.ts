@@ -1,6 +1,6 @@
 import { type RolloutOutcome, runPartitionedRollout, runRollout } from '../../partition/rolling-cluster.ts'
 import type { Check } from '../check.ts'
-import { seedCheck } from '../seed-check.ts'
+import { reportTotals, seedCheck } from '../seed-check.ts'
 
 /** Graceful replacements of whole nodes, with and without partitions, in virtual time. */
 export const check: Check = seedCheck({
@@ -9,6 +9,7 @@ export const check: Check = seedCheck({
   seeds: { small: 4, full: 150 },
   runSeed,
   summarize(report, outcomes) {
+    reportTotals(report, outcomes, { recoveries: 'recoveries from partitions' })
     const slowest = Math.max(...outcomes.map(({ slowestStartMs }) => slowestStartMs))
     report.figure('longest time until a new node could write', Math.round(slowest), 'ms')
   },

@@ -50,7 +50,8 @@ export class Departure {
     return ended.length === 0 || (ended.length === voters.length && this.#table.present(now).length === 0)
   }
 
-  onResponse(peer: PeerId, { tag, from, left }: Configurations): void {
+  onResponse(peer: PeerId, { tag, from, ended }: Configurations): void {
+    const left = ended.flatMap(({ instanceId, hasLeft }) => (hasLeft ? instanceId : []))
     if (tag === PARTITION_TAGS.poll && this.#table.record(from) !== undefined) this.#leaving.add(from)
     this.#responded.add(peer)
     if (!left.includes(this.#self)) return

@@ -1,7 +1,7 @@
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { PeerPins } from '../../../core/address-book.ts'
 import type { PeerId } from '../../../core/env.ts'
-import type { AgedRecord, EndedInstances, InstanceId, InstanceRecord } from './messages.ts'
+import type { AgedRecord, EndedInstance, InstanceId, InstanceRecord } from './messages.ts'
 
 interface InstanceTableLimits {
   readonly periodMs: number
@@ -33,8 +33,8 @@ export interface ReturnedMember {
 export class InstanceTable {
   readonly #limits: InstanceTableLimits
   readonly #entries = new Map<InstanceId, Entry>()
-  /** The instances that have ended. They have no entry. */
-  readonly #ended: BoundedMap<InstanceId, keyof EndedInstances>
+  /** The instances that have ended, and whether they have left. They have no entry. */
+  readonly #ended: BoundedMap<InstanceId, boolean>
   /** The ended instances that peers may still have a record of, with the time of the last sign of that. */
   readonly #recentlyEnded: BoundedMap<InstanceId, number>
   readonly #pins: PeerPins | undefined
@@ -64,18 +64,27 @@ export class InstanceTable {
   }
 
   /** Records that an instance has ended for good, and drops its record. */
-  end(instanceId: InstanceId, how: keyof EndedInstances, now: number): void {
-    if (!this.hasEnded(instanceId)) this.#recentlyEnded.set(instanceId, now)
-    if (!this.hasLeft(instanceId)) this.#ended.set(instanceId, how)
+  end({ instanceId, hasLeft, ageMs }: EndedInstance, now: number): void {
+    if (!this.hasEnded(instanceId)) this.#recentlyEnded.set(instanceId, now - ageMs)
+    this.#ended.set(instanceId, hasLeft || this.hasLeft(instanceId))
     this.#remove(instanceId)
   }
 
   /** Returns the ended instances that peers need to know of: the given voters, and those that ended recently. */
-  ended(voters: ReadonlySet<InstanceId>): EndedInstances {
-    const instances = [...new Set([...voters, ...this.#recentlyEnded.keys()])]
-    const list = (how: keyof EndedInstances): InstanceId[] =>
-      instances.filter((instanceId) => this.#ended.get(instanceId) === how).slice(0, this.#limits.maxMembers)
-    return { left: list('left'), restarted: list('restarted') }
+  ended(voters: ReadonlySet<InstanceId>, now: number): EndedInstance[] {
+    const { maxMembers, forgetMs } = this.#limits
+    const instances = [...new Set([...voters, ...this.#recentlyEnded.keys()])].filter((id) => this.hasEnded(id))
+    return instances.slice(0, maxMembers).map((instanceId) => ({
+      instanceId,
+      hasLeft: this.hasLeft(instanceId),
+      ageMs: Math.ceil(now - (this.#recentlyEnded.get(instanceId) ?? now - forgetMs)),
+    }))
+  }
+
+  /** Stops reporting the instances that ended at least `ageMs` ago, unless they are voters. */
+  expireEnded(ageMs: number, now: number): void {
+    for (const [instanceId, at] of this.#recentlyEnded.entries())
+      if (now - at >= ageMs) this.#recentlyEnded.delete(instanceId)
   }
 
   /** Records that this node knows a configuration, and so will soon know all instances that it can reach. */
@@ -107,7 +116,7 @@ export class InstanceTable {
   }
 
   hasLeft(instanceId: InstanceId): boolean {
-    return this.#ended.get(instanceId) === 'left'
+    return this.#ended.get(instanceId) === true
   }
 
   /** Returns the milliseconds since the last direct message from an instance. */
@@ -140,8 +149,6 @@ export class InstanceTable {
 
   /** Marks silent instances as missing and removes expired ones. Returns the instances that have come back. */
   sweep(now: number): ReturnedMember[] {
-    for (const [instanceId, at] of this.#recentlyEnded.entries())
-      if (!this.#isFresh({ writtenAt: at }, now)) this.#recentlyEnded.delete(instanceId)
     const returned: ReturnedMember[] = []
     for (const [instanceId, entry] of this.#entries) {
       const { record, writtenAt, missingSince } = entry

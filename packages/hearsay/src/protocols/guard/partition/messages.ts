@@ -75,12 +75,13 @@ export interface Sightings extends Message {
   readonly sightings: readonly AgedRecord[]
 }
 
-/** Instances that have ended for good. */
-export interface EndedInstances {
-  /** Those that announced their own departure. */
-  readonly left: readonly InstanceId[]
-  /** Those whose address has a new instance. */
-  readonly restarted: readonly InstanceId[]
+/** An instance that has ended for good. */
+export interface EndedInstance {
+  readonly instanceId: InstanceId
+  /** Whether it announced its own departure. Otherwise its address has a new instance. */
+  readonly hasLeft: boolean
+  /** The whole milliseconds since a node last had a record of it. */
+  readonly ageMs: number
 }
 
 /**
@@ -88,13 +89,14 @@ export interface EndedInstances {
  * that knows of a departure also knows everything that the departed voter agreed to. A `poll` expects `configurations` in
  * response.
  */
-export interface Configurations extends Message, EndedInstances {
+export interface Configurations extends Message {
   readonly tag: typeof PARTITION_TAGS.configurations | typeof PARTITION_TAGS.poll
   readonly from: InstanceId
   /** The records of the sender and of the proposed newcomers, which the receiver would otherwise count as missing. */
   readonly sightings: readonly AgedRecord[]
   readonly agreed: Configuration
   readonly proposed: readonly Configuration[]
+  readonly ended: readonly EndedInstance[]
 }
 
 /** The messages that the partition guard sends. */

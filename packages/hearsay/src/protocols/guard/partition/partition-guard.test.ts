@@ -5,6 +5,7 @@ import { RecordingEnv, type SentMessage } from '../../../core/recording-env.ts'
 import type { PartitionEvent } from './events.ts'
 import {
   type Configurations,
+  type EndedInstance,
   type InstanceRecord,
   PARTITION_TAGS,
   type PartitionMessage,
@@ -32,8 +33,12 @@ function sightings(changes: Partial<Sightings> = {}): Sightings {
   return { tag: PARTITION_TAGS.request, from: 7, sightings: [{ record: record(), ageMs: 0 }], ...changes }
 }
 
+function left(instanceId: number): EndedInstance {
+  return { instanceId, hasLeft: true, ageMs: 0 }
+}
+
 function configurations(changes: Partial<Configurations> = {}): Configurations {
-  const state = { agreed: { id: 0, number: 0, members: [] }, proposed: [], left: [], restarted: [] }
+  const state = { agreed: { id: 0, number: 0, members: [] }, proposed: [], ended: [] }
   return { tag: PARTITION_TAGS.configurations, from: 7, sightings: [], ...state, ...changes }
 }
 
@@ -98,7 +103,7 @@ describe('PartitionGuard', () => {
   it('makes room for a new instance when its table is full of instances that have ended', () => {
     const [layer, env] = guard({ maxMembers: 3 })
     const ended = [5, 6].map((instanceId) => ({ record: record({ instanceId }), ageMs: 0 }))
-    layer.onMessage(B, configurations({ sightings: ended, left: [5, 6] }))
+    layer.onMessage(B, configurations({ sightings: ended, ended: [5, 6].map(left) }))
     layer.onMessage(B, sightings())
     const known = (env.takeSent()[0]?.message as Sightings).sightings.map((sighting) => sighting.record.instanceId)
     expect(known.slice(1)).toEqual([7])
@@ -128,7 +133,7 @@ describe('PartitionGuard', () => {
   it('treats another instance at its own address as stopped', () => {
     const [layer, env] = guard()
     layer.onMessage(B, sightings({ sightings: [{ record: record({ instanceId: 3, peer: env.self }), ageMs: 100 }] }))
-    expect(env.takeSent().at(-1)?.message).toMatchObject({ left: [], restarted: [3] })
+    expect(env.takeSent().at(-1)?.message).toMatchObject({ ended: [{ instanceId: 3, hasLeft: false }] })
   })
 
   it('applies the write policy', () => {
@@ -148,7 +153,7 @@ describe('PartitionGuard', () => {
     others.advance(other, 1000)
     other.leave()
     const leaveMessage = others.takeSent().at(-1)?.message as Configurations
-    expect(leaveMessage.left).toEqual([leaveMessage.from])
+    expect(leaveMessage.ended).toEqual([left(leaveMessage.from)])
     layer.onMessage(B, leaveMessage)
     env.advance(layer, 60_000)
     expect(layer.view.missing).toEqual([])
@@ -171,8 +176,8 @@ describe('PartitionGuard', () => {
       configurations({ agreed: { ...configuration, number: Number.NaN } }),
       configurations({ proposed: [{ ...configuration, members: [0.5] }] }),
       configurations({ proposed: Array.from({ length: 9 }, () => configuration) }),
-      configurations({ left: [2 ** 60] }),
-      configurations({ restarted: Array.from({ length: 1025 }, () => 1) }),
+      configurations({ ended: [left(2 ** 60)] }),
+      configurations({ ended: Array.from({ length: 1025 }, () => left(1)) }),
     ]
     for (const message of bad) layer.onMessage(B, message)
     expect(layer.rejected).toBe(bad.length)

@@ -133,7 +133,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   leave(): void {
     if (this.#hasLeft) return
     this.#startDeparture()
-    this.#table.end(this.#instanceId, 'left', this.#env.now())
+    this.#table.end({ instanceId: this.#instanceId, hasLeft: true, ageMs: 0 }, this.#env.now())
     this.#depart(true)
   }
 
@@ -168,6 +168,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#agree(now)
     this.#updateOwnRecord()
     this.#updateView(now)
+    // Without a majority, an instance that has ended may be a voter in a proposal that only the other side knows.
+    const { missingAfterMs, forgetMs } = this.#options
+    this.#table.expireEnded(this.#view.quorumStatus === 'majority' ? missingAfterMs : forgetMs, now)
     if (this.#hasLeft) return
     this.#repair(returned.length > 0, now)
     this.#heal(returned, now)
@@ -219,13 +222,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   #onConfigurations(peer: PeerId, message: Configurations, now: number): void {
     const knowsAllProposals = this.#agreement.learn(message.agreed, message.proposed)
-    const { voters } = this.#agreement
-    for (const how of knowsAllProposals ? (['left', 'restarted'] as const) : []) {
-      for (const id of message[how]) {
-        const isRelevant = voters.has(id) || this.#table.record(id) !== undefined
-        if (isRelevant && id !== this.#instanceId) this.#table.end(id, how, now)
-      }
-    }
+    for (const ended of knowsAllProposals ? message.ended : [])
+      if (ended.instanceId !== this.#instanceId) this.#table.end(ended, now)
     if (message.tag === PARTITION_TAGS.poll) {
       this.#agreement.step()
       this.#updateOwnRecord()
@@ -239,7 +237,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   #merge(sighting: AgedRecord, now: number): void {
     const { instanceId, peer, beat } = sighting.record
     if (instanceId !== this.#instanceId) {
-      if (peer === this.#env.self) this.#table.end(instanceId, 'restarted', now)
+      if (peer === this.#env.self) this.#table.end({ instanceId, hasLeft: false, ageMs: 0 }, now)
       this.#table.merge(sighting, now)
     }
     // Peers would ignore this node until it had caught up with a heartbeat that it never sent.
@@ -431,8 +429,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const { agreed, proposed, voters } = this.#agreement
     if ((record?.agreed ?? 0) < agreed.number || proposed.some(({ id }) => record?.votes.includes(id) !== true))
       return true
-    const { left, restarted } = this.#table.ended(voters)
-    return left.length + restarted.length > 0
+    return this.#table.ended(voters, this.#env.now()).length > 0
   }
 
   #sendConfigurations(peers: readonly PeerId[], tag: Configurations['tag']): void {
@@ -442,7 +439,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       .sightings(this.#env.now())
       .filter(({ record: { instanceId: id } }) => id !== from && voters.has(id) && !agreed.members.includes(id))
     const sightings = [{ record: this.#record, ageMs: 0 }, ...newcomers].slice(0, MAX_SIGHTINGS)
-    const message: Configurations = { tag, from, sightings, agreed, proposed, ...this.#table.ended(voters.add(from)) }
+    const ended = this.#table.ended(new Set([from, ...voters]), this.#env.now())
+    const message: Configurations = { tag, from, sightings, agreed, proposed, ended }
     for (const peer of peers) this.#env.send(peer, message, packetChannel(this.#env, message))
   }
 

@@ -18,15 +18,13 @@ const ROW = record({
 const ROWS = list(record({ record: ROW, ageMs: FLOAT }), 16)
 const SIGHTINGS = record({ from: UINT, sightings: ROWS })
 /** Each member takes seven bytes, and the whole list must fit in one packet on a connection. */
-const INSTANCES = list(UINT, 16_384)
-const CONFIGURATION = record({ id: UINT, number: UINT, members: INSTANCES })
+const CONFIGURATION = record({ id: UINT, number: UINT, members: list(UINT, 16_384) })
 const CONFIGURATIONS = record({
   from: UINT,
   sightings: ROWS,
   agreed: CONFIGURATION,
   proposed: list(CONFIGURATION, MAX_LIST_ITEMS),
-  left: INSTANCES,
-  restarted: INSTANCES,
+  ended: list(record({ instanceId: UINT, hasLeft: FLAG, ageMs: UINT }), 16_384),
 })
 
 /** The wire protocol of `PartitionGuard`. */

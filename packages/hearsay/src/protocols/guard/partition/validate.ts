@@ -13,12 +13,13 @@ export function isValidPartitionMessage(message: PartitionMessage, maxMembers: n
   const { from, sightings } = message
   if (!isCount(from) || sightings.length > MAX_SIGHTINGS || !sightings.every(isValidSighting)) return false
   if (!('agreed' in message)) return true
-  const { agreed, proposed, left, restarted } = message
+  const { agreed, proposed, ended } = message
   const isList = (instances: readonly number[]): boolean => instances.length <= maxMembers && instances.every(isCount)
   return (
     proposed.length <= MAX_PROPOSED &&
     [agreed, ...proposed].every(({ id, number, members }) => isCount(id) && isCount(number) && isList(members)) &&
-    [left, restarted].every(isList)
+    isList(ended.map(({ instanceId }) => instanceId)) &&
+    ended.every(({ ageMs }) => isCount(ageMs))
   )
 }
 
