@@ -44,7 +44,11 @@ export function supportOf({ id, name, version, minVersion = version }: Protocol)
  * Encodes a node's trailer.
  * @throws {HearsayError} `ERR_BAD_OPTION` if there are too many protocols.
  */
-export function writeTrailer(instance: number, protocols: readonly Protocol[], location = NO_LOCATION): Uint8Array {
+export function writeTrailer(
+  instance: number,
+  protocols: readonly Protocol[],
+  location: MemberLocation = NO_LOCATION,
+): Uint8Array {
   const encodedLocation = encodeLocation(location)
   const bytes = new Uint8Array(INSTANCE_BYTES + encodedLocation.length + 8 * protocols.length + FOOTER_BYTES)
   for (let i = 0; i < INSTANCE_BYTES; i++) bytes[i] = Math.floor(instance / 256 ** (INSTANCE_BYTES - 1 - i)) % 256
