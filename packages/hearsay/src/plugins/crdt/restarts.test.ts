@@ -224,6 +224,28 @@ describe('a counter', () => {
     expect(seen).toEqual([1, 2, 3])
   })
 
+  it('finds a spare id whose transfer it has missed', async () => {
+    const net = virtualNetwork()
+    const [holder, heir, writer] = (await net.createCluster(3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const [held, written] = [holder.crdt('hits', Counter), counterOf(writer)]
+    const undo = net.partition([writer], [holder, heir])
+    const first = heir.crdt('hits', Counter)
+    first.value.add(1)
+    await net.until(() => held.value.value === 1)
+    await net.settle(first.close()) // its id goes to the holder
+    undo()
+    await net.until(() => written.value === 1)
+    await net.advance(120_000) // anti-entropy has backed off
+    const kept = heir.crdt('hits', Counter)
+    await net.settle(kept.ready())
+    net.drop('tcp', [writer], [holder, heir])
+    await net.settle(held.close()) // the id goes to the heir
+    net.heal()
+    written.add(1)
+    await expectTotal(net, [heir, writer], 2)
+    expect(written.bytes).toBeLessThan(30)
+  })
+
   it('includes updates that wait for a writer id when a peer is ready', async () => {
     const net = virtualNetwork({ latency: { kind: 'uniform', minMs: 1, maxMs: 20 } })
     const handles = (await net.createCluster(4)).map((node) => node.crdt('hits', Counter))

@@ -118,7 +118,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     this.#predecessors = previous.replicas.map((replica) => new Predecessor(replica, this.sync))
     for (const { id } of previous.sync.peers.live) this.sync.peers.add(id)
     const old = previous as OpenValue<S, Api>
-    if (old.#idSearch !== undefined) this.#idSearch = new WriterIdSearch(this.sync, this.#host.ports, old.#idSearch)
+    if (old.#idSearch !== undefined) this.#idSearch = this.#newIdSearch(old.#idSearch)
     this.replica.writerIds.inherit(old.replica.writerIds)
     this.step(true)
   }
@@ -265,9 +265,13 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     return new PeerSearch(this.sync, this.#host.ports, () => this.#host.env.now())
   }
 
+  #newIdSearch(previous?: WriterIdSearch): WriterIdSearch {
+    return new WriterIdSearch(this.sync, this.#host.ports, () => this.#newSearch(), previous)
+  }
+
   #onDraft(): void {
     if (this.#idSearch === undefined) {
-      this.#idSearch = new WriterIdSearch(this.sync, this.#host.ports)
+      this.#idSearch = this.#newIdSearch()
       this.step()
     }
     this.#onChange()

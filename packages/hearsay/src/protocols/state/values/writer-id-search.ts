@@ -1,10 +1,11 @@
+import type { PeerSearch } from './peer-search.ts'
 import type { CrdtReplicatorPorts } from './ports.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /** How long a draft waits for a writer id in all: enough to sync and ask a lender across a wide-area network. */
 const DRAFT_TIMEOUT_MS = 3000
-/** How long to wait for one lender, which may have crashed. */
-const LENDER_TIMEOUT_MS = 1000
+/** How long to wait for a peer, which may have crashed. */
+const PEER_TIMEOUT_MS = 1000
 
 /**
  * Finds a writer id for a replica's draft. The state names the replicas that hold spare ids, and each of them lends one
@@ -13,39 +14,57 @@ const LENDER_TIMEOUT_MS = 1000
 export class WriterIdSearch {
   readonly #value: ValueSync
   readonly #ports: CrdtReplicatorPorts
+  readonly #newSearch: () => PeerSearch
   /** The replicas that have been asked. */
   readonly #asked = new Map<string, { readonly sequence: number; readonly at: number }>()
+  #search: { readonly peers: PeerSearch; readonly at: number } | undefined
   #startedAt: number | undefined
+  #hasTimedOut = false
 
   /** @param previous - The search of a replica whose draft this one has inherited. Its deadline still applies. */
-  constructor(value: ValueSync, ports: CrdtReplicatorPorts, previous?: WriterIdSearch) {
+  constructor(value: ValueSync, ports: CrdtReplicatorPorts, newSearch: () => PeerSearch, previous?: WriterIdSearch) {
     this.#value = value
     this.#ports = ports
+    this.#newSearch = newSearch
     this.#startedAt = previous && previous.#startedAt
   }
 
-  /** Sends the next request, or publishes the draft. The time starts once the draft could be sent or saved. */
+  /** Sends the next requests, or publishes the draft. The time starts once the draft could be sent or saved. */
   step(now: number, isDurable: boolean): void {
     const { replica, knowsLenders } = this.#value
     if (isDurable || this.#ports.members.neighbors.length > 0) this.#startedAt ??= now
     const isOverdue = now - (this.#startedAt ?? now) >= DRAFT_TIMEOUT_MS
-    if (isOverdue || (knowsLenders && !replica.writerIds.lenders().some((lender) => this.#ask(lender, now))))
-      replica.writerIds.publish()
+    if (isOverdue || (knowsLenders && !this.#askLenders(now))) replica.writerIds.publish()
   }
 
-  /** Asks a lender unless it has been asked. Returns whether its response is still to be expected. */
-  #ask(lender: string, now: number): boolean {
+  /** Returns whether an id may still arrive. */
+  #askLenders(now: number): boolean {
+    const lenders = this.#value.replica.writerIds.lenders()
+    if (lenders.some((lender) => this.#ask(lender, now))) return true
+    if (lenders.length === 0 || this.#hasTimedOut) return false
+    // The lenders are gone. Unless they crashed, a peer has their ids, and this replica has missed the transfer.
+    this.#search ??= { peers: this.#newSearch(), at: now }
+    const { peers, at } = this.#search
+    peers.poll()
+    const awaited = peers.found.filter(({ replica, pulled }) => pulled < peers.since && this.#ask(replica, now))
+    return awaited.length > 0 || (!peers.isComplete && now - at < PEER_TIMEOUT_MS)
+  }
+
+  /** Asks a replica unless it has been asked. Returns whether its response is still to be expected. */
+  #ask(replica: string, now: number): boolean {
     const value = this.#value
-    const id = this.#ports.members.peerOf(lender.slice(0, lender.lastIndexOf('/')))
+    const id = this.#ports.members.peerOf(replica.slice(0, replica.lastIndexOf('/')))
     if (id === undefined) return false
-    const asked = this.#asked.get(lender)
+    const asked = this.#asked.get(replica)
     if (asked === undefined) {
       value.peers.add(id)
-      this.#asked.set(lender, { sequence: value.nextSequence(), at: now })
+      this.#asked.set(replica, { sequence: value.nextSequence(), at: now })
       value.requestWriterId(id)
       return true
     }
-    const peer = value.peers.live.find((one) => one.id === id)
-    return peer !== undefined && peer.fetched < asked.sequence && now - asked.at < LENDER_TIMEOUT_MS
+    if (!value.peers.live.some((peer) => peer.id === id && peer.fetched < asked.sequence)) return false
+    if (now - asked.at < PEER_TIMEOUT_MS) return true
+    this.#hasTimedOut = true
+    return false
   }
 }
