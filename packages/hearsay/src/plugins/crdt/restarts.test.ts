@@ -98,21 +98,22 @@ describe('a counter', () => {
   })
 
   it('loses no writer id to a successor that closes at the same time', async () => {
-    const net = virtualNetwork({ latency: { kind: 'uniform', minMs: 1, maxMs: 10 } })
-    const [keeper, ...others] = await net.createCluster(4)
+    const net = virtualNetwork()
+    const [keeper, writer, reader] = (await net.createCluster(3)) as [HearsayNode, HearsayNode, HearsayNode]
+    net.addLatency(20, [writer], [reader])
+    net.addLatency(50, [writer], [keeper]) // so the reader responds first, and becomes the successor
     const counter = counterOf(keeper)
-    for (let round = 0; round < 100; round++) {
-      const handles = others.map((node) => node.crdt('hits', Counter))
-      for (const { value } of handles) value.add(1)
-      await net.advance(300)
-      for (const handle of handles) {
-        handle.close()
-        await net.advance(round % 25)
-      }
-      await net.advance(300)
+    for (let delayMs = 0; delayMs < 80; delayMs += 4) {
+      const [written, read] = [writer.crdt('hits', Counter), reader.crdt('hits', Counter)]
+      written.value.add(1)
+      await net.advance(1000)
+      void written.close()
+      await net.advance(delayMs)
+      void read.close()
+      await net.advance(1000)
     }
-    expect(counter.value).toBe(300)
-    expect(counter.bytes).toBeLessThan(3 * ID_BYTES)
+    expect(counter.value).toBe(20)
+    expect(counter.bytes).toBeLessThan(ID_BYTES)
   })
 
   it('keeps one writer id if a node reopens it before it has finished closing', async () => {
@@ -238,9 +239,12 @@ describe('a counter', () => {
     await net.advance(120_000) // anti-entropy has backed off
     const kept = heir.crdt('hits', Counter)
     await net.settle(kept.ready())
-    net.drop('tcp', [writer], [holder, heir])
+    net.partition([writer], [holder, heir])
     await net.settle(held.close()) // the id goes to the heir
+    await net.advance(100)
+    net.resetConnections(writer)
     net.heal()
+    await net.advance(10)
     written.add(1)
     await expectTotal(net, [heir, writer], 2)
     expect(written.bytes).toBeLessThan(30)
