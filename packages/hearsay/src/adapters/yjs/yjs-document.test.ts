@@ -83,7 +83,7 @@ describe('YjsDocument', () => {
     const [first, second] = [node.crdt('notes', YjsDocument), node.crdt('notes', YjsDocument)]
     first.value.doc.getText('page').insert(0, 'x')
     expect(second.value.doc.getText('page').toJSON()).toBe('x')
-    first.close()
+    void first.close()
     expect(() => first.value.doc.getText('page').insert(0, 'y')).toThrow('closed')
     expect(second.value.doc.getText('page').toJSON()).toBe('x')
   })

@@ -1,4 +1,5 @@
 import * as Y from 'yjs'
+import { errorMessage, HearsayError } from '../../base/errors.ts'
 import { safely } from '../../node/safely.ts'
 import type { ReplicaContext } from '../../protocols/state/index.ts'
 import { YjsState } from './yjs-state.ts'
@@ -28,7 +29,11 @@ export class YjsDocument {
     this.#shared = context.state.doc
   }
 
-  /** The `Y.Doc` to edit or to bind to an editor. */
+  /**
+   * The `Y.Doc` to edit or to bind to an editor. An edit throws `ERR_TOO_LARGE` if it would take the document over 8 MiB,
+   * and `ERR_CLOSED` after `close()`. Yjs cannot roll an edit back, so that `Y.Doc` then refuses all edits. Read this
+   * property again to get a new one, without the refused edit.
+   */
   get doc(): Y.Doc {
     this.#doc ??= this.#mirror()
     return this.#doc
@@ -38,9 +43,16 @@ export class YjsDocument {
   #mirror(): Y.Doc {
     const doc = new Y.Doc()
     Y.applyUpdate(doc, Y.encodeStateAsUpdate(this.#shared), REMOTE_ORIGIN)
-    follow(this.#shared, new WeakRef(doc))
+    const unfollow = follow(this.#shared, new WeakRef(doc))
     doc.on('update', (update: Uint8Array, origin: unknown) => {
-      if (origin !== REMOTE_ORIGIN) this.#context.apply(YjsState.of(update))
+      try {
+        if (origin !== REMOTE_ORIGIN) this.#context.apply(YjsState.of(update))
+      } catch (error) {
+        this.#doc = undefined
+        unfollow()
+        refuseEdits(doc, error)
+        throw error
+      }
     })
     return doc
   }
@@ -50,11 +62,21 @@ export class YjsDocument {
  * Forwards updates to `follower` until it is garbage collected, because the adapter is not notified when a handle
  * closes.
  */
-function follow(shared: Y.Doc, follower: WeakRef<Y.Doc>): void {
+function follow(shared: Y.Doc, follower: WeakRef<Y.Doc>): () => void {
   const onUpdate = (update: Uint8Array): void => {
     const doc = follower.deref()
     if (doc === undefined) shared.off('update', onUpdate)
     else safely(() => Y.applyUpdate(doc, update, REMOTE_ORIGIN))
   }
   shared.on('update', onUpdate)
+  return () => shared.off('update', onUpdate)
+}
+
+/** Later edits would build on one that no other replica has, so they could never be merged. */
+function refuseEdits(doc: Y.Doc, cause: unknown): void {
+  doc.on('beforeTransaction', () => {
+    Object.assign(doc, { _transaction: null }) // otherwise Yjs would add the next edit to this transaction, without an event
+    const message = `this Y.Doc is detached, because an edit was refused (${errorMessage(cause)}): read \`doc\` again`
+    throw new HearsayError('ERR_CLOSED', message, { cause })
+  })
 }

@@ -10,13 +10,14 @@ const EMPTY_UPDATE = Uint8Array.of(0, 0)
  * depends on earlier updates, so it stays in encoded form until a document is needed.
  */
 export class YjsState implements CrdtState<YjsState> {
-  #updates: Uint8Array = EMPTY_UPDATE
+  /** The updates that have not been applied to a document. Combining them one by one would take quadratic time. */
+  #updates: Uint8Array[] = []
   #doc: Y.Doc | undefined
 
   /** Wraps a Yjs update (version 1 encoding) as a state. */
   static of(update: Uint8Array): YjsState {
     const state = new YjsState()
-    state.#updates = update
+    state.#updates = [update]
     return state
   }
 
@@ -24,8 +25,7 @@ export class YjsState implements CrdtState<YjsState> {
   get doc(): Y.Doc {
     if (this.#doc === undefined) {
       this.#doc = new Y.Doc()
-      Y.applyUpdate(this.#doc, this.#updates)
-      this.#updates = EMPTY_UPDATE
+      for (const update of this.#updates.splice(0)) Y.applyUpdate(this.#doc, update)
     }
     return this.#doc
   }
@@ -35,8 +35,14 @@ export class YjsState implements CrdtState<YjsState> {
     const update = other.#encode()
     if (this.#doc !== undefined) return hasChanged(this.#doc, () => Y.applyUpdate(this.doc, update))
     if (isEmptyUpdate(update)) return false
-    this.#updates = isEmptyUpdate(this.#updates) ? update : Y.mergeUpdates([this.#updates, update])
+    this.#updates.push(update)
     return true
+  }
+
+  /** An update begins with the number of clients that insert content, which is 0 for a deletion. */
+  growth(delta: YjsState): number {
+    const update = delta.#encode()
+    return update[0] === 0 ? -1 : update.length
   }
 
   writeSummary(into: ByteWriter): void {
@@ -63,7 +69,9 @@ export class YjsState implements CrdtState<YjsState> {
   }
 
   #encode(): Uint8Array {
-    return this.#doc === undefined ? this.#updates : Y.encodeStateAsUpdate(this.#doc)
+    if (this.#doc !== undefined) return Y.encodeStateAsUpdate(this.#doc)
+    if (this.#updates.length > 1) this.#updates = [Y.mergeUpdates(this.#updates)]
+    return this.#updates[0] ?? EMPTY_UPDATE
   }
 }
 

@@ -13,7 +13,7 @@ import { checkName } from '../shared/validation.ts'
 import type { CrdtOptions, DurableCrdtOptions, ReplicatedValue } from './replicated-value.ts'
 import { SharedReplica, type UntypedSharedReplica } from './shared-replica.ts'
 import { ValueFolder } from './value-folder.ts'
-import { rejectedFinding, unavailableError } from './value-reports.ts'
+import { clockSkewWarning, rejectedFinding, unavailableError } from './value-reports.ts'
 
 /** Deltas have their own broadcast tree, so they neither depend on pub/sub nor queue behind it. */
 const VALUES_TREE: typeof PLUMTREE_PROTOCOL = { ...PLUMTREE_PROTOCOL, id: 13, name: 'values_tree' }
@@ -56,6 +56,7 @@ export class CrdtRegistry {
     values.on('value-unavailable', ({ name, problem }) =>
       this.#current.get(name)?.onCaughtUp(unavailableError(name, problem)),
     )
+    values.on('value-clock-skew', ({ name, aheadMs }) => context.warn(clockSkewWarning(name, aheadMs)))
     values.on('value-closed', ({ replica, failure }) => this.#all.get(replica)?.onClosed(failure))
     values.on('value-rejected', (event) => {
       const peer = membership.addressOf(event.peer)
@@ -194,10 +195,12 @@ export class CrdtRegistry {
     const shared = new SharedReplica(this.#context, this.#replicator, name, type, folder)
     this.#current.set(name, shared)
     this.#all.set(shared.id, shared)
-    void shared.released.then(() => {
-      this.#all.delete(shared.id)
-      if (this.#current.get(name) === shared) this.#current.delete(name)
-    })
+    void shared.released.then(() => this.#forget(name, shared))
     return shared
+  }
+
+  #forget(name: string, shared: UntypedSharedReplica): void {
+    this.#all.delete(shared.id)
+    if (this.#current.get(name) === shared) this.#current.delete(name)
   }
 }

@@ -66,7 +66,7 @@ describe('ReplicatedValue', () => {
     const next = iterator.next()
     other.value.add('z')
     expect((await net.settle(next)).value).toBe(own.value)
-    own.close()
+    void own.close()
     expect(await iterator.next()).toMatchObject({ done: true })
   })
 
@@ -77,7 +77,7 @@ describe('ReplicatedValue', () => {
     const [first, second] = [a.crdt('x', GCounter), a.crdt('x', GCounter, { signal: abort.signal })]
     first.value.add(1)
     expect([second.value.value, second.replica]).toEqual([1, first.replica])
-    first.close()
+    void first.close()
     expect(() => first.value.add(1)).toThrow('closed')
     second.value.add(1)
     abort.abort()
@@ -94,6 +94,34 @@ describe('ReplicatedValue', () => {
     const before = net.now
     await net.settle(node.crdt('x', LwwRegister).ready())
     expect(net.now - before).toBeLessThan(10)
+  })
+
+  it('has a finding on both nodes for as long as their types differ', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    a.crdt('x', GCounter)
+    const wrong = b.crdt('x', OrSet)
+    await net.advance(300_000)
+    expect([a.findings(), b.findings()]).toMatchObject([
+      [{ code: 'ERR_VALUE_REJECTED', message: expect.stringContaining('"x" from n1: the peer has it open as or-set') }],
+      [{ code: 'ERR_VALUE_REJECTED', message: expect.stringContaining('"x" from n0') }],
+    ])
+    await net.settle(wrong.close())
+    await net.until(() => a.findings().length + b.findings().length === 0, 130_000)
+  })
+
+  it('hands over within its region, and compares across regions now and then', async () => {
+    const net = virtualNetwork()
+    const nodes: HearsayNode[] = []
+    for (const [i, region] of ['far', 'far', 'near', 'near'].entries())
+      nodes.push(await net.createNode({ name: `n${i}`, join: i === 0 ? [] : 'n0', region }))
+    const maps = nodes.map((node) => node.crdt('x', LwwRegister))
+    const large = 'x'.repeat(60_000) // too large to broadcast
+    await net.advance(300_000)
+    maps[3]?.value.set(large)
+    await net.settle((maps[3] as (typeof maps)[0]).close())
+    expect(maps.slice(0, 3).map(({ value }) => value.value === large)).toEqual([false, false, true])
+    await net.until(() => maps.every(({ value }) => value.value === large))
   })
 
   it('rejects invalid arguments, warns about a type mismatch, and closes with its node', async () => {

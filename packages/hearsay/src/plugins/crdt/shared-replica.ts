@@ -29,7 +29,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   readonly #name: string
   readonly #replica: CrdtReplica<S, Api>
   readonly #handles = new Set<ReplicatedValue<Api>>()
-  readonly #catchingUp: { resolve(): void; reject(error: Error): void }[] = []
+  readonly #catchingUp: { readonly resolve: () => void; readonly reject: (error: Error) => void }[] = []
   /** Callbacks to run once the replica's updates have a writer id. */
   readonly #flushing: (() => void)[] = []
   readonly #closed = deferred<HandoverFailure | undefined>()
@@ -113,7 +113,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     const apply = (delta: S): void => {
       assertOpen()
       if (this.folder?.failure !== undefined) throw this.folder.failure
-      this.#context.run(() => replica.apply(delta))
+      this.#context.run(() => replica.update(delta))
     }
     return new this.type({
       replica: replica.replica,
@@ -189,7 +189,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
 }
 
 function deferred<T>(): { readonly promise: Promise<T>; resolve(value: T): void } {
-  let resolve = (_: T): void => {}
+  let resolve: (value: T) => void = () => {}
   const promise = new Promise<T>((settle) => {
     resolve = settle
   })

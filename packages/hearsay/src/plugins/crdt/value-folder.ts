@@ -26,7 +26,7 @@ const MIN_COMPACTION_BYTES = 65_536
 interface Header {
   readonly name: string
   readonly kind: string
-  /** The number of the first row, which is a snapshot. The later rows are deltas. */
+  /** The number of the first row, which is the snapshot if there is one. The later rows are deltas. */
   first: number
   /** The number of the last row, plus one. */
   next: number

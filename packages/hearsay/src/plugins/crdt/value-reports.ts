@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError, type NodeWarning } from '../../base/errors.ts'
 import type { UnconfirmedState } from '../../node/leave.ts'
 import type { HandoverFailure, ValueProblem } from '../../protocols/state/index.ts'
 import type { Finding } from '../../transport/ports.ts'
@@ -15,12 +15,22 @@ export function rejectedFinding(name: string, peer: string, { cause, reason }: V
   return { code: 'ERR_VALUE_REJECTED', message, advice: ADVICE[cause] }
 }
 
+/** Describes a write from the future. Either its node's clock was ahead, or this node's clock is behind. */
+export function clockSkewWarning(name: string, aheadMs: number): NodeWarning {
+  const problem = `value "${name}" has a write that is ${Math.round(aheadMs / 1000)} s ahead of this node's clock`
+  return {
+    code: 'ERR_CLOCK_SKEW',
+    message: `${problem}: it was accepted; check the clocks of all nodes`,
+    peer: `crdt ${name}`,
+  }
+}
+
 /** Returns the error with which `ready()` rejects. */
 export function unavailableError(name: string, problem: ValueProblem | undefined): HearsayError {
   if (problem === undefined)
     return new HearsayError('ERR_TIMEOUT', `value "${name}" has not synced in 60 s: check the connections to its peers`)
   const code = problem.cause === 'size' ? 'ERR_TOO_LARGE' : 'ERR_UNAVAILABLE'
-  return new HearsayError(code, `value "${name}" cannot sync: ${problem.reason}. ${ADVICE[problem.cause]}`)
+  return new HearsayError(code, `value "${name}" cannot sync: ${problem.reason}`)
 }
 
 /** Describes a failed handover. */

@@ -1,6 +1,7 @@
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import { HearsayError } from '../../../base/errors.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
+import { sizeOfText } from '../encoding/plain-value.ts'
 import { type WriterState, WriterTable } from './writer-table.ts'
 
 /**
@@ -70,6 +71,17 @@ export class CounterTable implements WriterState<CounterTable> {
 
   forget(writer: string): void {
     if (this.#rows.delete(writer)) this.#version++
+  }
+
+  /** Counts a new count at its largest size, so that raising it adds nothing. */
+  growth(delta: CounterTable): number {
+    let bytes = 0
+    for (const [replica, row] of delta.#rows) {
+      const own = this.#rows.get(replica)
+      if (own === undefined) bytes += sizeOfText(replica) + 1
+      for (const name of row.keys()) if (own?.has(name) !== true) bytes += sizeOfText(name) + 8
+    }
+    return bytes
   }
 
   merge(other: CounterTable): boolean {

@@ -1,4 +1,5 @@
 import type { HybridClock } from '../clocks/hybrid-clock.ts'
+import type { HybridTimestamp } from '../clocks/timestamp.ts'
 import { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
 
@@ -22,6 +23,15 @@ export interface CrdtState<Self> {
   since(summary: ByteReader): Self
   /** Encodes the state. Equal states must produce equal bytes. */
   write(into: ByteWriter): void
+  /**
+   * Returns the bytes of content that merging a local delta would add. A delta for which it is 0 or less is accepted even
+   * if the state is at its size limit. Default: the size of the encoded delta.
+   */
+  growth?(delta: Self): number
+  /** The bytes of live content, which the size limit applies to. Default: the size of the encoded state. */
+  readonly contentBytes?: number
+  /** The latest timestamp in the state, if it has any. One that is far ahead of the local clock causes a warning. */
+  readonly latest?: HybridTimestamp | undefined
 }
 
 /** The class of a CRDT state. Its constructor creates the empty state. */
@@ -45,7 +55,10 @@ export interface ReplicaContext<S> {
   readonly writer: string
   readonly clock: HybridClock
   readonly state: S
-  /** Merges a local delta into the state and sends it to peers. */
+  /**
+   * Merges a local delta into the state and sends it to peers. Updates that hooks make are never refused.
+   * @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_CLOSED`, before anything has changed.
+   */
   apply(delta: S): void
   /** Makes the `writer` of all updates so far final, and sends those that were waiting for an id to reuse. */
   publish(): void
@@ -103,8 +116,7 @@ export function encodeSummary<S extends CrdtState<S>>(state: S): Uint8Array {
 
 /**
  * Decodes a state. Memory use is proportional to the input size, whatever lengths the input claims.
- * @param maxTimestampMs - Rejects a state with a later timestamp, which would win every conflict. See
- *   `HybridClock.maxTimestampMs`.
+ * @param maxTimestampMs - Rejects a state with a later timestamp, which might leave no room for a write after it.
  * @throws {DecodeError}
  */
 export function decodeState<S extends CrdtState<S>>(

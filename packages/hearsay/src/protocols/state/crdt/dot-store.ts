@@ -2,7 +2,7 @@ import { CausalContext, type Dot } from '../clocks/causal-context.ts'
 import { HearsayError } from '../../../base/errors.ts'
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
-import { type PlainValue, readValue, writeValue } from '../encoding/plain-value.ts'
+import { type PlainValue, readValue, sizeOfValue, writeValue } from '../encoding/plain-value.ts'
 import { type Entry, type Path, PathTree } from './path-tree.ts'
 import { type WriterState, WriterTable } from './writer-table.ts'
 
@@ -26,6 +26,14 @@ export class DotStore implements WriterState<DotStore> {
   readonly #entries = new Map<string, Map<number, Entry>>()
   readonly #tree = new PathTree()
   #size = 0
+  /** Counted only once it has been asked for, which spares deltas the cost. */
+  #contentBytes: number | undefined
+
+  /** The encoded size of the entries. */
+  get contentBytes(): number {
+    this.#contentBytes ??= sizeOfEntries(this.#all())
+    return this.#contentBytes
+  }
 
   /** Returns the entries at exactly this path. */
   at(path: Path): readonly Entry[] {
@@ -91,6 +99,10 @@ export class DotStore implements WriterState<DotStore> {
     for (const entry of this.#entries.get(writer)?.values() ?? []) this.#delete(entry)
     this.#entries.delete(writer)
     this.context.forget(writer)
+  }
+
+  growth(delta: DotStore): number {
+    return sizeOfEntries(delta.#all()) - sizeOfEntries(this.#removedBy(delta))
   }
 
   merge(other: DotStore): boolean {
@@ -205,12 +217,14 @@ export class DotStore implements WriterState<DotStore> {
     this.context.add(replica, n)
     this.#tree.insert(entry)
     this.#size++
+    if (this.#contentBytes !== undefined) this.#contentBytes += sizeOfEntries([entry])
   }
 
   #delete(entry: Entry): void {
     this.#entries.get(entry.replica)?.delete(entry.n)
     this.#tree.remove(entry)
     this.#size--
+    if (this.#contentBytes !== undefined) this.#contentBytes -= sizeOfEntries([entry])
   }
 }
 
@@ -231,6 +245,16 @@ function newestOf(entries: readonly Entry[]): Map<string, Entry> {
 /** Treats a non-numeric value from a peer as 0. */
 function amountOf(entry: Entry | undefined): number {
   return typeof entry?.value === 'number' ? entry.value : 0
+}
+
+/** Counts a number at its largest size, so that a counter at the size limit can still be updated. */
+function sizeOfEntries(entries: Iterable<Entry>): number {
+  let bytes = 0
+  for (const { path, value } of entries) {
+    bytes += 2 + (typeof value === 'number' ? 9 : sizeOfValue(value))
+    for (const step of path) bytes += sizeOfValue(step)
+  }
+  return bytes
 }
 
 function readSummary(from: ByteReader): [seen: CausalContext, live: CausalContext] {

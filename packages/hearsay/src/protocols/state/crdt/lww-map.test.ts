@@ -61,12 +61,12 @@ describe('LwwRegister', () => {
     expect([a.value.value, b.value.value]).toEqual(['right', 'right'])
   })
 
-  it('rejects a remote write from ten years ahead, but can overwrite one that is already stored', () => {
-    const [a] = createReplicas(LwwRegister, 'a', () => 3.2e11) as [TestReplica<LwwRegister>]
+  it('rejects a remote write from 200 years ahead, but can overwrite one that is already stored', () => {
+    const [a] = createReplicas(LwwRegister, 'a', () => 6.4e12) as [TestReplica<LwwRegister>]
     const [b] = createReplicas(LwwRegister, 'b') as [TestReplica<LwwRegister>]
     a.value.set('from the future')
     expect(() => b.receive(a.encode())).toThrow(
-      'a timestamp of node 0 is 319999940000 ms later than the allowed clock skew permits',
+      'a timestamp of node 0 is 3246400000000 ms later than the allowed clock skew permits',
     )
     expect(b.value.value).toBeUndefined()
     b.state.merge(decodeState(LwwRegister, a.encode()))

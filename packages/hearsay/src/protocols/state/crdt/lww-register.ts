@@ -27,11 +27,15 @@ export class LwwRegister {
     return this.#context.state.get(KEY)?.value
   }
 
-  /** Stores a copy of `value`. @throws {PlainValueError} If it is not a plain value. */
+  /**
+   * Stores a copy of `value`.
+   * @throws {PlainValueError} If it is not a plain value.
+   * @throws {HearsayError} `ERR_TOO_LARGE` if it exceeds 8 MiB.
+   */
   set(value: PlainValue): void {
     const { state, clock } = this.#context
     const delta = new LwwState()
-    delta.set(KEY, { value: copyValue(value), stamp: clock.next(state.latest) })
+    delta.set(KEY, { value: copyValue(value), stamp: clock.next(state.get(KEY)?.stamp) })
     this.#context.apply(delta)
   }
 }

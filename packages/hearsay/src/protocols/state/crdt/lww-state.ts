@@ -1,8 +1,18 @@
 import { compareTimestamps, readTimestamp, type HybridTimestamp, writeTimestamp } from '../clocks/timestamp.ts'
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
-import { compareValues, type PlainValue, readValue, writeValue } from '../encoding/plain-value.ts'
+import {
+  compareValues,
+  type PlainValue,
+  readValue,
+  sizeOfText,
+  sizeOfValue,
+  writeValue,
+} from '../encoding/plain-value.ts'
 import type { CrdtState } from './crdt.ts'
+
+/** The timestamp and the value flag of an entry. */
+const ENTRY_BYTES = 13
 
 /** A value and the timestamp of its write. An undefined value is a tombstone. */
 export interface LwwEntry {
@@ -17,8 +27,19 @@ export interface LwwEntry {
 export class LwwState implements CrdtState<LwwState> {
   readonly #entries = new Map<string, LwwEntry>()
   #latest: HybridTimestamp | undefined
+  #contentBytes = 0
+  #tombstoneBytes = 0
 
-  /** The latest timestamp in the state. A new write must be later. */
+  /** The encoded size of the entries that have a value. */
+  get contentBytes(): number {
+    return this.#contentBytes
+  }
+
+  /** The encoded size of the tombstones. */
+  get tombstoneBytes(): number {
+    return this.#tombstoneBytes
+  }
+
   get latest(): HybridTimestamp | undefined {
     return this.#latest
   }
@@ -31,6 +52,8 @@ export class LwwState implements CrdtState<LwwState> {
   set(key: string, entry: LwwEntry): boolean {
     const current = this.#entries.get(key)
     if (current !== undefined && compareEntries(entry, current) <= 0) return false
+    if (current !== undefined) this.#count(key, current, -1)
+    this.#count(key, entry, 1)
     this.#entries.set(key, entry)
     if (this.#latest === undefined || compareTimestamps(entry.stamp, this.#latest) > 0) this.#latest = entry.stamp
     return true
@@ -39,6 +62,15 @@ export class LwwState implements CrdtState<LwwState> {
   /** Iterates over all entries, including tombstones. */
   entries(): IterableIterator<[key: string, entry: LwwEntry]> {
     return this.#entries.entries()
+  }
+
+  growth(delta: LwwState): number {
+    let bytes = delta.#contentBytes
+    for (const key of delta.#entries.keys()) {
+      const current = this.#entries.get(key)
+      if (current?.value !== undefined) bytes -= sizeOf(key, current)
+    }
+    return bytes
   }
 
   merge(other: LwwState): boolean {
@@ -86,6 +118,15 @@ export class LwwState implements CrdtState<LwwState> {
     }
     return values
   }
+
+  #count(key: string, entry: LwwEntry, sign: number): void {
+    if (entry.value === undefined) this.#tombstoneBytes += sign * sizeOf(key, entry)
+    else this.#contentBytes += sign * sizeOf(key, entry)
+  }
+}
+
+function sizeOf(key: string, { value }: LwwEntry): number {
+  return sizeOfText(key) + ENTRY_BYTES + (value === undefined ? 0 : sizeOfValue(value))
 }
 
 function compareEntries(a: LwwEntry, b: LwwEntry): number {

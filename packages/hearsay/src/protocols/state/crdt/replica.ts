@@ -1,4 +1,5 @@
 import type { HybridClock } from '../clocks/hybrid-clock.ts'
+import { MAX_FUTURE_MS } from '../clocks/timestamp.ts'
 import { ByteReader } from '../encoding/byte-reader.ts'
 import {
   type CrdtHooks,
@@ -10,6 +11,7 @@ import {
   type CrdtState,
 } from './crdt.ts'
 import { validateReplicaId } from './names.ts'
+import { SizeLimits } from './size-limits.ts'
 import { type WriterIdReuse, WriterIds } from './writer-ids.ts'
 
 /** Options for a {@link CrdtReplica}. */
@@ -21,6 +23,8 @@ export interface CrdtReplicaOptions<S> {
   readonly state?: S | undefined
   /** Called with each local delta, to send it to peers. Deltas may be merged before they are sent. */
   readonly onDelta?: (delta: S) => void
+  /** Called when a merged delta has a timestamp that is implausibly far ahead of the local clock. */
+  readonly onClockSkew?: (aheadMs: number) => void
   /** Enables the reuse of writer ids. Without it, the replica writes under its own id. */
   readonly reuse?: WriterIdReuse
 }
@@ -43,10 +47,12 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
   /** The same object, typed for its lifecycle hooks. */
   readonly hooks: CrdtHooks<S>
   readonly #type: Crdt<S, Api>
+  readonly #limits: SizeLimits<S>
+  readonly #onClockSkew: ((aheadMs: number) => void) | undefined
   #isEmpty: boolean
 
   /** @throws {OptionError} If the replica id is invalid. */
-  constructor(type: Crdt<S, Api>, { replica, clock, state, onDelta, reuse }: CrdtReplicaOptions<S>) {
+  constructor(type: Crdt<S, Api>, { replica, clock, state, onDelta, onClockSkew, reuse }: CrdtReplicaOptions<S>) {
     this.replica = validateReplicaId('Replica', replica)
     this.clock = clock
     this.state = state ?? new type.State()
@@ -55,6 +61,8 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
     this.value = new type(this)
     this.hooks = this.value as CrdtHooks<S>
     this.#type = type
+    this.#limits = new SizeLimits(type.State, this.state)
+    this.#onClockSkew = onClockSkew
   }
 
   get writer(): string {
@@ -76,15 +84,30 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
     this.writerIds.apply(delta)
   }
 
+  /** Applies an application's update within the size limit. @throws {HearsayError} `ERR_TOO_LARGE` */
+  update(delta: S): void {
+    this.#limits.admitUpdate(delta)
+    this.apply(delta)
+  }
+
   publish(): void {
     this.writerIds.publish()
   }
 
-  /** Merges an encoded delta or full state. Returns whether the state changed. @throws {DecodeError} */
-  receive(bytes: Uint8Array): boolean {
-    const delta = decodeState(this.#type, bytes, this.clock.maxTimestampMs)
+  /**
+   * Merges an encoded delta or full state. Returns whether the state changed.
+   * @param isBestEffort - Allows refusing a delta near the size limit without the costly check whether it would fit.
+   * @throws {DecodeError}
+   * @throws {HearsayError} `ERR_TOO_LARGE` if the merged state would exceed 32 MiB.
+   */
+  receive(bytes: Uint8Array, isBestEffort = false): boolean {
+    const { wallMs, maxTimestampMs } = this.clock
+    const delta = decodeState(this.#type, bytes, wallMs + MAX_FUTURE_MS)
+    this.#limits.admitMerge(delta, bytes.length, !isBestEffort)
     if (!this.writerIds.receive(delta)) return false
     this.#isEmpty = false
+    const latestMs = delta.latest?.wallMs ?? 0
+    if (latestMs > maxTimestampMs) this.#onClockSkew?.(latestMs - wallMs)
     this.hooks.onRemoteDelta?.(delta)
     return true
   }

@@ -1,5 +1,6 @@
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
+import { sizeOfText } from '../encoding/plain-value.ts'
 import { type WriterState, WriterTable } from './writer-table.ts'
 
 /** The number of counters per replica. A count is off by at most 1/256 of the total. */
@@ -55,6 +56,15 @@ export class TopKState implements WriterState<TopKState> {
 
   forget(writer: string): void {
     this.#byReplica.delete(writer)
+  }
+
+  growth(delta: TopKState): number {
+    let bytes = 0
+    for (const [writer, { items }] of delta.#byReplica) {
+      const current = this.get(writer).items
+      for (const item of items.keys()) if (!current.has(item)) bytes += sizeOfText(item) + 16
+    }
+    return bytes
   }
 
   merge(other: TopKState): boolean {

@@ -1,6 +1,8 @@
 import { isUint8Array } from '../../../base/bytes.ts'
 import { HearsayError } from '../../../base/errors.ts'
 import { flatString } from '../../../base/flat-string.ts'
+import { utf8Length } from '../../../base/utf8.ts'
+import { varintLength } from '../../../base/varint.ts'
 import { ByteReader } from './byte-reader.ts'
 import { ByteWriter } from './byte-writer.ts'
 
@@ -98,6 +100,17 @@ export function encodeValue(value: PlainValue): Uint8Array {
   const writer = new ByteWriter()
   writeValue(value, writer)
   return writer.toBytes()
+}
+
+/** Returns the size of a value's encoding. @throws {PlainValueError} */
+export function sizeOfValue(value: PlainValue): number {
+  return typeof value === 'string' ? 1 + sizeOfText(value) : encodeValue(value).length
+}
+
+/** Returns the size of a length-prefixed string. */
+export function sizeOfText(text: string): number {
+  const length = utf8Length(text)
+  return varintLength(length) + length
 }
 
 /** Returns a deep copy of a value, exactly as peers will decode it. @throws {PlainValueError} */

@@ -12,6 +12,7 @@ import { Plumtree } from '../../dissemination/index.ts'
 import { Participants, Rendezvous } from '../../sampling/index.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { HybridClock } from '../clocks/hybrid-clock.ts'
+import { MAX_FUTURE_MS } from '../clocks/timestamp.ts'
 import { GCounter } from '../crdt/g-counter.ts'
 import { LwwMap } from '../crdt/lww-map.ts'
 import { LwwRegister } from '../crdt/lww-register.ts'
@@ -162,9 +163,9 @@ describe('CrdtReplicator', () => {
   })
 
   it('rejects timestamps far in the future and names their node', () => {
-    const cluster = new TestCluster(2, 0, [86_400_000])
+    const cluster = new TestCluster(2, 0, [2 * MAX_FUTURE_MS])
     const [ahead, right] = [cluster.at(0).open('x', LwwRegister), cluster.at(1).open('x', LwwRegister)]
-    ahead.value.set('tomorrow')
+    ahead.value.set('in 200 years')
     cluster.sim.run(5000)
     expect(right.value.value).toBeUndefined()
     expect(cluster.events[1]?.find((line) => line.includes('later than the allowed clock skew permits'))).toMatch(

@@ -47,6 +47,13 @@ interface ValueRejectedEvent extends LayerEvent, ValueProblem {
   readonly name: string
 }
 
+/** Emitted when a value has merged a write whose timestamp is far ahead of this node's clock. */
+interface ValueSkewEvent extends LayerEvent {
+  readonly type: 'value-clock-skew'
+  readonly name: string
+  readonly aheadMs: number
+}
+
 /** Emitted when a replica has finished its handover, and is closed. */
 interface ValueClosedEvent extends LayerEvent {
   readonly type: 'value-closed'
@@ -62,4 +69,5 @@ export type CrdtReplicatorEvent =
   | ValueReadyEvent
   | ValueUnavailableEvent
   | ValueRejectedEvent
+  | ValueSkewEvent
   | ValueClosedEvent

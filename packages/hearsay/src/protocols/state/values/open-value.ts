@@ -91,6 +91,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
       state: durable?.state,
       onDelta: (delta) => this.#onLocalDelta(delta),
       reuse: { newId: token, onDraft: () => this.#onDraft() },
+      onClockSkew: (aheadMs) => env.emit({ type: 'value-clock-skew', name, aheadMs }),
     })
     this.sync = new ValueSync({
       ...{ env, ports, name, replica: this.replica, journal: this.#journal },

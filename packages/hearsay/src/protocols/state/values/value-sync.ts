@@ -88,7 +88,7 @@ export class ValueSync {
 
   /** Merges a delta, or skips it if that fails: anti-entropy then names the peer and the problem. */
   tryMerge(delta: Uint8Array): void {
-    problemOf(() => this.#merge(delta))
+    problemOf(() => this.#merge(delta, true))
   }
 
   /** Starts a round of anti-entropy. */
@@ -161,8 +161,8 @@ export class ValueSync {
     }
   }
 
-  #merge(delta: Uint8Array): void {
-    if (delta.length === 0 || !this.replica.receive(delta)) return
+  #merge(delta: Uint8Array, isBestEffort = false): void {
+    if (delta.length === 0 || !this.replica.receive(delta, isBestEffort)) return
     this.invalidate()
     this.#setup.journal?.append(delta, this.replica)
     this.#setup.onRemoteChange()
