@@ -100,7 +100,8 @@ export class PluginRegistry {
     )
     const run = async (hook: Hook): Promise<void> => {
       try {
-        const work = Promise.resolve(hook.action(drain))
+        // Each hook gets its own signal, because Node.js warns about more than 10 listeners on one.
+        const work = Promise.resolve(hook.action({ ...drain, signal: AbortSignal.any([signal]) }))
         await Promise.race([work, aborted])
         await withTimeout(host, work, REPORT_TIMEOUT_MS)
       } catch (error) {

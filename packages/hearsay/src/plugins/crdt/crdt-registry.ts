@@ -108,7 +108,7 @@ export class CrdtRegistry {
   async drain({ signal, report }: Drain): Promise<void> {
     this.#isDraining = true
     const drain = async (shared: UntypedSharedReplica): Promise<void> => {
-      shared.drain(signal)
+      shared.drain(AbortSignal.any([signal])) // Node.js warns about more than 10 listeners on one signal
       const state = await shared.result
       if (state !== undefined) report(state)
     }

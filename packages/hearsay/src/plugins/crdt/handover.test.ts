@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import type { HearsayNode, NodeWarning } from '../../index.ts'
+import type { Plugin } from '../../node/plugin.ts'
 import { GCounter, LwwMap, OrSet, type ReplicaContext } from '../../protocols/state/index.ts'
 import type { LwwState } from '../../protocols/state/crdt/lww-state.ts'
 import { virtualNetwork } from '../../testing/index.ts'
@@ -35,6 +36,37 @@ class Baton extends LwwMap {
 }
 
 describe('the handover of a CRDT', () => {
+  it('causes no warning about too many listeners, with many values and many plugins', async () => {
+    const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    const plugins = Array.from(
+      { length: 12 },
+      (_, i): Plugin => ({
+        name: `plugin-${i}`,
+        setup(context) {
+          context.hook('drain', ({ signal }) => signal.addEventListener('abort', () => {}))
+          return {}
+        },
+      }),
+    )
+    const net = virtualNetwork()
+    const node = await net.createNode({ plugins })
+    for (let i = 0; i < 12; i++) node.crdt(`counter-${i}`, GCounter).value.add(1)
+    await net.settle(node.leave())
+    const warnings = emitWarning.mock.calls.map(([warning]) => String(warning))
+    emitWarning.mockRestore()
+    expect(warnings).toEqual([])
+  })
+
+  it('rejects a flush that a crash has interrupted', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode()
+    const counter = await node.crdt('counter', GCounter, { durable: 'counter' })
+    counter.value.add(1)
+    const flushed = counter.flush()
+    net.crash(node)
+    await expect(net.settle(flushed)).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+  })
+
   it.each([0, 0.2])('keeps the update of a job that leaves before it has joined (loss %d)', async (loss) => {
     const net = virtualNetwork({ seed: 2, loss })
     const counter = (await net.createNode({ name: 'a' })).crdt('jobs', GCounter)
