@@ -16,10 +16,15 @@ import { nativeDatagram } from './own-datagrams.ts'
 
 /** With these options, a node mounts the protocols of all default plugins, which have the ids up to 12, except `tree`. */
 const OPTIONS = { accrual: {}, partition: { expected: 3 } }
-const MESSAGES = fc
+const SAMPLE = fc
   .sample(envelopes, { numRuns: 600, seed: 1 })
   .filter(({ protocol }) => protocol.id <= 12 && protocol.name !== 'tree')
-const MOUNTED = [...new Set(MESSAGES.map(({ protocol }) => protocol.name))]
+const MOUNTED = [...new Set(SAMPLE.map(({ protocol }) => protocol.name))]
+/** Repeats the messages of protocols that have few kinds, which the sample would otherwise hardly cover. */
+const MESSAGES = MOUNTED.flatMap((name) => {
+  const own = SAMPLE.filter(({ protocol }) => protocol.name === name)
+  return Array.from({ length: Math.max(own.length, 30) }, (_, i) => own[i % own.length] as Envelope)
+})
 
 /** Two healthy nodes, and a real member whose network the test uses to send whatever it likes to the first. */
 class Attack {
