@@ -128,12 +128,13 @@ export class Clients {
       return { key, value: value === undefined ? undefined : Buffer.from(value) }
     })
     client.isWriting = true
-    session.batch(writes, () => {
+    const onDurable = (): void => {
       if (client.session !== session) return
       client.isWriting = false
       client.previous = previous
       client.token = session.token
-    })
+    }
+    session.batch(writes, { onDurable })
   }
 }
 

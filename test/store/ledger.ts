@@ -16,8 +16,10 @@ export interface LedgerEntry {
   /** Undefined for a deletion. */
   readonly value: string | undefined
   readonly expires: boolean
-  /** The writes that it replaced if the key keeps concurrent values. Otherwise it replaces all earlier writes. */
-  readonly replaced: readonly HybridTimestamp[] | 'earlier'
+  /** The writes that its node had for the key. */
+  readonly seen: readonly HybridTimestamp[]
+  /** Whether the key keeps concurrent values. Otherwise a write that is still stored replaces all earlier writes. */
+  readonly keepsAll: boolean
   readonly status: WriteStatus
 }
 
@@ -41,7 +43,7 @@ export class Ledger {
     for (const entry of [...this.#entries.values()].flat()) if (entry.node === node) entry.status.isDurable = false
   }
 
-  /** Checks the final records of all nodes, including dormant ones. Returns a description of the first problem. */
+  /** Checks the final records of all nodes. Returns a description of the first problem. */
   findProblem(recordsOf: (key: string) => readonly StoreRecord[]): string | undefined {
     for (const [key, entries] of this.#entries) {
       const problem = findKeyProblem(entries, recordsOf(key))
@@ -55,10 +57,13 @@ function findKeyProblem(entries: readonly LedgerEntry[], records: readonly Store
   const versions = records.flatMap((record) => record.versions)
   /** The writes that are stored, or were replaced by a write in this list. */
   const known: LedgerEntry[] = []
+  /** The writes that have expired without a trace, which is allowed once the writes that they had seen are gone. */
+  const expired: LedgerEntry[] = []
   for (const entry of entries.toSorted((a, b) => compareTimestamps(b.stamp, a.stamp))) {
     const left = versions.filter(({ stamp }) => isSame(stamp, entry.stamp))
-    const isReplaced = known.some((later) => replaces(later, entry))
+    const isReplaced = known.some((later) => replaces(later, entry)) || expired.some((later) => hasSeen(later, entry))
     if (left.length > 0 || isReplaced) known.push(entry)
+    else if (entry.status.isDurable && entry.expires) expired.push(entry)
     else if (entry.status.isDurable) return `${nameOf(entry)} is lost`
     if (isReplaced && left.some(({ value }) => value !== undefined)) return `${nameOf(entry)} was resurrected`
   }
@@ -66,9 +71,12 @@ function findKeyProblem(entries: readonly LedgerEntry[], records: readonly Store
   return invented && `no node wrote ${textOf(invented)}`
 }
 
-function replaces(later: LedgerEntry, { stamp }: LedgerEntry): boolean {
-  if (later.replaced === 'earlier') return compareTimestamps(later.stamp, stamp) > 0
-  return later.replaced.some((one) => isSame(one, stamp))
+function replaces(later: LedgerEntry, entry: LedgerEntry): boolean {
+  return later.keepsAll ? hasSeen(later, entry) : compareTimestamps(later.stamp, entry.stamp) > 0
+}
+
+function hasSeen({ seen }: LedgerEntry, { stamp }: LedgerEntry): boolean {
+  return seen.some((one) => isSame(one, stamp))
 }
 
 function isVersionOf(version: Version, { stamp, value, expires }: LedgerEntry): boolean {

@@ -14,5 +14,5 @@ export class NumberedEnv extends WrappedEnv {
 }
 
 function numbered(message: Message): Message {
-  return { ...message, store: 1, isCatchingUp: false } as Message
+  return { ...message, store: 1, status: 0 } as Message
 }

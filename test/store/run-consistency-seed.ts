@@ -6,6 +6,7 @@ import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { Clients, type ClientBehavior } from './clients.ts'
 import { violationsIn } from './consistency.ts'
+import { PushDroppingEnv } from './push-dropping-env.ts'
 import { StoreCluster } from './store-cluster.ts'
 
 /** The outcome of one seed. */
@@ -66,6 +67,7 @@ class ConsistencyRun {
       nodes,
       network,
       settings: SETTINGS,
+      wrap: (env) => new PushDroppingEnv(env),
       conflicts: { [KEEP_ALL_PREFIX]: 'all' },
     })
     for (const { index } of this.cluster.sim.nodes)

@@ -9,6 +9,7 @@ import { decodeRecord } from '../../packages/hearsay/src/protocols/state/store/r
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { FlippingEnv } from './flipping-env.ts'
+import { PushDroppingEnv } from './push-dropping-env.ts'
 import { StoreCluster } from './store-cluster.ts'
 import { Writers } from './writers.ts'
 
@@ -32,8 +33,6 @@ const QUIET_PERIOD_MS = 20_000
 const QUIET_MS = 10_000
 /** Time for all nodes to process an expiry. */
 const EXPIRY_MS = 2000
-/** Short, so that tombstones are dormant by the time partitioned nodes return. */
-const SETTINGS = { tombstoneMs: 5000, dormantMs: 3_600_000 }
 
 /**
  * Runs writes on a random cluster under random faults, then checks convergence and that nothing is lost or resurrected.
@@ -69,7 +68,7 @@ class StoreRun {
     const network = { loss: randomInt(this.#random, 4) / 100, duplication: 0.02 }
     const conflicts = { 'all/': 'all' } as const
     const wire = seed % 2 === 0
-    this.cluster = new StoreCluster({ seed, nodes, network, settings: SETTINGS, conflicts, wire, wrap: this.#wrap })
+    this.cluster = new StoreCluster({ seed, nodes, network, conflicts, wire, wrap: this.#wrap })
     this.writers = new Writers(this.cluster)
     applySchedule(this.cluster.sim, schedule, { restart: this.#restart })
   }
@@ -97,7 +96,7 @@ class StoreRun {
   }
 
   readonly #wrap = (env: Env): Env => {
-    const wrapped = new FlippingEnv(env, this.#random)
+    const wrapped = new FlippingEnv(new PushDroppingEnv(env), this.#random)
     this.#envs.push(wrapped)
     return wrapped
   }
@@ -138,8 +137,8 @@ class StoreRun {
     )
   }
 
-  /** Returns the number of push, fetch and batch messages sent. */
+  /** Returns the number of push, fetch and page messages sent. */
   #recordsSent(): number {
-    return this.cluster.sim.counters.sent(STORE_PROTOCOL, STORE_TAGS.updates, STORE_TAGS.want, STORE_TAGS.batch)
+    return this.cluster.sim.counters.sent(STORE_PROTOCOL, STORE_TAGS.push, STORE_TAGS.fetch, STORE_TAGS.page)
   }
 }

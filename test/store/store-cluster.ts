@@ -11,7 +11,6 @@ import {
   type StoreOptions,
 } from '../../packages/hearsay/src/protocols/state/index.ts'
 import { LayerCluster } from '../../packages/lab/src/layers/layer-cluster.ts'
-import { SHARED_KEY } from '../support/item-sets.ts'
 import { NumberedEnv } from './numbered-env.ts'
 import { SimulatedDisk } from './simulated-disk.ts'
 
@@ -63,7 +62,7 @@ export class StoreCluster {
     const { settings, conflicts = {}, wire = false, wrap = (own: Env) => own } = this.#options
     const disk = (this.disks[env.self] ??= new SimulatedDisk(this.sim, env.self)).reopen()
     const wallMs = (): number => EPOCH_MS + this.sim.now + (this.skewMs[env.self] ?? 0)
-    const setup = { storage: disk, secret: SHARED_KEY, wallMs, conflicts }
+    const setup = { storage: disk, wallMs, conflicts }
     return new StoreReplica(wrap(wire ? new NumberedEnv(env) : env), this.#othersOf(env), setup, settings)
   }
 
@@ -100,7 +99,8 @@ function bytesOf(message: Message): number {
   let size = 16
   for (const field of Object.values(message)) {
     if (field instanceof Uint8Array) size += field.length
-    else if (Array.isArray(field)) for (const item of field as Uint8Array[]) size += item.length + 2
+    else if (Array.isArray(field))
+      for (const item of field as unknown[]) size += item instanceof Uint8Array ? item.length + 2 : 8
   }
   return size
 }

@@ -52,12 +52,13 @@ export class Writers {
       const bytes = disk.get(key)
       return bytes === undefined ? [] : decodeRecord(bytes).versions
     }
-    const replaced = number % 3 === 0 ? versionsOf().map(({ stamp }) => stamp) : 'earlier'
+    const seen = versionsOf().map(({ stamp }) => stamp)
     const status = { isDurable: false }
-    store.batch([{ key, value: value === undefined ? undefined : Buffer.from(value), ttlMs }], () => {
+    const onDurable = (): void => {
       status.isDurable = true
-    })
+    }
+    store.batch([{ key, value: value === undefined ? undefined : Buffer.from(value), ttlMs }], { onDurable })
     const [{ stamp }] = versionsOf() as [{ readonly stamp: HybridTimestamp }]
-    this.ledger.add({ key, node, stamp, value, expires: kind === 2, replaced, status })
+    this.ledger.add({ key, node, stamp, value, expires: kind === 2, seen, keepsAll: number % 3 === 0, status })
   }
 }

@@ -107,7 +107,9 @@ const valueHeader = {
   hasDraft: flag,
   request: uint,
 }
-const sender = { store: uint, isCatchingUp: flag }
+const sender = { store: uint, status: uint }
+const exchange = { ...sender, requestId: uint }
+const keyRange = { from: topic, to: topic }
 const few = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(item, { maxLength: 8 })
 const configuration = fc.record({ id: uint, number: uint, members: few(uint) })
 const bucket = fc.record({ index: fc.integer({ min: -(2 ** 51), max: 2 ** 51 }), weight: float })
@@ -235,21 +237,22 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(VALUES_PROTOCOL, VALUES_TAGS.summary, { ...valueHeader, hash: uint, isReply: flag, bytes }),
   of(VALUES_PROTOCOL, VALUES_TAGS.delta, { ...valueHeader, hash: uint, respondsTo: uint, isReply: flag, bytes }),
   of(VALUES_PROTOCOL, VALUES_TAGS.notOpen, { name: topic, request: uint }),
-  of(STORE_PROTOCOL, STORE_TAGS.updates, { ...sender, requestId: uint, isDirect: flag, records: few(bytes) }),
-  of(STORE_PROTOCOL, STORE_TAGS.writeAck, { ...sender, requestId: uint }),
-  of(STORE_PROTOCOL, STORE_TAGS.request, {
-    ...sender,
-    requestId: uint,
-    syncedUntilMs: uint,
-    secret: uint,
-    body: bytes,
+  of(STORE_PROTOCOL, STORE_TAGS.push, { ...exchange, forwarding: uint, records: few(bytes) }),
+  of(STORE_PROTOCOL, STORE_TAGS.pushAck, { ...exchange, isStored: flag }),
+  of(STORE_PROTOCOL, STORE_TAGS.summarize, { ...exchange, ranges: few(fc.record(keyRange)), wantsHistory: flag }),
+  of(STORE_PROTOCOL, STORE_TAGS.summary, {
+    ...exchange,
+    fingerprints: few(fc.record({ count: uint, sum: uint })),
+    history: fc.record({ settled: bytes, recent: bytes, wallMs: uint }),
   }),
-  of(STORE_PROTOCOL, STORE_TAGS.response, { ...sender, requestId: uint, syncedUntilMs: uint, body: bytes }),
-  of(STORE_PROTOCOL, STORE_TAGS.want, { ...sender, requestId: uint, ids: few(hash) }),
-  of(STORE_PROTOCOL, STORE_TAGS.batch, { ...sender, requestId: uint, records: few(bytes), number: uint, isLast: flag }),
+  of(STORE_PROTOCOL, STORE_TAGS.fetch, { ...exchange, ranges: few(fc.record({ ...keyRange, ids: few(uint) })) }),
+  of(STORE_PROTOCOL, STORE_TAGS.page, { ...exchange, records: few(bytes), missingIds: few(uint), endKey: topic }),
+  of(STORE_PROTOCOL, STORE_TAGS.pull, exchange),
+  of(STORE_PROTOCOL, STORE_TAGS.pulled, { ...exchange, isStored: flag }),
+  of(STORE_PROTOCOL, STORE_TAGS.obsolete, { ...sender, keys: few(fc.record({ key: topic, id: uint })) }),
+  of(STORE_PROTOCOL, STORE_TAGS.unavailable, exchange),
+  of(STORE_PROTOCOL, STORES_TAGS.hello, { ...sender, wantsReply: flag, settings: few(topic), peers }),
   of(STORE_PROTOCOL, STORES_TAGS.closed, { store: uint }),
-  of(STORE_PROTOCOL, STORES_TAGS.part, { id: uint, size: uint, at: uint, bytes }),
-  of(STORE_PROTOCOL, STORES_TAGS.more, { id: uint, at: uint }),
   of(HEARTBEAT_PROTOCOL, HEARTBEAT_TAGS.heartbeat, { instanceId: uint, sequence: uint }),
   of(CYCLON_PROTOCOL, CYCLON_TAGS.join, {}),
   of(CYCLON_PROTOCOL, CYCLON_TAGS.walk, { newcomer: peer, hops: uint }),

@@ -86,7 +86,6 @@ export type { TlsFiles } from './platform/tls/credentials.ts'
 export type { Topic } from './plugins/pubsub/topic.ts'
 export type {
   BroadcastStats,
-  Codec,
   OrderName,
   Delivery,
   PublishResult,
@@ -99,10 +98,13 @@ export type {
   TopicOptions,
 } from './plugins/pubsub/topic-api.ts'
 export type { MessageArrival, MessageTrace, TraceOptions } from './plugins/pubsub/tracing.ts'
-export type { ReplicatedStore, WatchOptions } from './plugins/store/replicated-store.ts'
+export type { Codec, CodecName } from './plugins/shared/codec.ts'
+export type { ReplicatedStore } from './plugins/store/replicated-store.ts'
+export type { StoreQuarantine } from './plugins/store/store-quarantine.ts'
 export type { ClosableStorage } from './host/host.ts'
 export type {
   ComparisonInfo,
+  ConflictPolicy,
   DivergenceInfo,
   OpenStoreOptions,
   StoredChange,
@@ -111,6 +113,8 @@ export type {
   StoredWrite,
   StoredWriteOptions,
   StoreInfo,
+  StoreInput,
+  WatchOptions,
   WriteAckOptions,
 } from './plugins/store/store-api.ts'
 export type { StoreSession } from './plugins/store/store-session.ts'
@@ -148,14 +152,12 @@ export type {
   ByteWriter,
   CausalContext,
   CausalType,
-  ConflictPolicy,
   Dot,
   Estimate,
   FetchStats,
   HybridClock,
   KeyDifference,
   LastWrite,
-  MergeValues,
   RecordStorage,
   HybridTimestamp,
   StorageWrite,

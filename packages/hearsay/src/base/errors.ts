@@ -33,6 +33,7 @@ export type HearsayErrorCode =
   | 'ERR_TOO_LARGE'
   | 'ERR_TOO_MANY_DEPENDENCIES'
   | 'ERR_UNAVAILABLE'
+  | 'ERR_UNDECODABLE'
   | 'ERR_UNSUPPORTED'
 
 /**

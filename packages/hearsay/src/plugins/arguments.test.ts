@@ -85,7 +85,7 @@ const QUERY = options({
   timeoutMs: number(1, 0, 2 ** 31),
   signal: SIGNAL,
 })
-const ACK = { replicas: number(1, 0, 1.5), signal: SIGNAL }
+const ACK = { replicas: number(1, 0, 1.5), timeoutMs: number(1000, 0), signal: SIGNAL }
 const WRITE = options({ ...ACK, ttlMs: number(1, 0, -1), seen: { valid: [], invalid: [...except(), [null], [{}]] } })
 const BATCH: Parameter = {
   valid: [{ key: 'key', value: 'value' }],
@@ -179,7 +179,8 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
           conflicts: { valid: {}, invalid: [...except('object'), { prefix: 'first-writer' }] },
           priorities: { valid: {}, invalid: [...except('object'), { prefix: '1' }] },
           policy: { valid: 'serve', invalid: except() },
-          maxRecords: number(1, 0, 0.5),
+          maxKeys: number(1, 0, 0.5),
+          codec: { valid: 'json', invalid: [...except('string'), 'yaml'] },
           signal: SIGNAL,
         }),
       ],
@@ -226,10 +227,11 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
     store.session(),
     {
       ...STORE_KEYS,
-      set: [name('key'), required(PAYLOAD), options({ ttlMs: number(1, 0), signal: SIGNAL })],
-      delete: [name('key')],
+      delete: [name('key'), options(ACK)],
+      batch: [BATCH, options(ACK)],
     },
   ],
+  ['quarantine', store.quarantine, { entries: [text('')], restore: [text('')], discard: [text('')] }],
   ['gauge', gauge, { set: [{ valid: 1, invalid: [...except('number', 'function'), undefined, Number.NaN] }] }],
   ['aggregate', gauge.latest as object, { quantile: [FRACTION] }],
   ['value', set, { ready: [ABORTABLE], flush: [ABORTABLE], changes: [ABORTABLE] }],

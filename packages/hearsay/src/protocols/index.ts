@@ -202,15 +202,21 @@ export { ID_BYTES } from './state/reconcile/items/item.ts'
 export { childBounds, childOf, CHILDREN, ROOT, type TreeNode } from './state/reconcile/merkle/tree-node.ts'
 export { CodedSymbols } from './state/reconcile/rateless/coded-symbols.ts'
 export { DifferenceDecoder } from './state/reconcile/rateless/difference-decoder.ts'
-export type { StoreEvent, StoreRejectedEvent, StoreResyncedEvent } from './state/store/events.ts'
+export type {
+  StoreClockSkewEvent,
+  StoreEvent,
+  StoreQuarantinedEvent,
+  StoreRejectedEvent,
+} from './state/store/events.ts'
 export { STORE_TAGS, type StoreMessage } from './state/store/messages.ts'
 export { STORE_DEFAULTS, storeOptions, type StoreOptions } from './state/store/options.ts'
 export { MemoryStorage } from './state/store/storage.ts'
 export { StoreReplica, type StoreReplicaSetup } from './state/store/store-replica.ts'
-export type { StoreMultiplexerEvent, StoreReadyEvent } from './state/stores/events.ts'
+export type { StoreMultiplexerEvent, StoreSettingsEvent } from './state/stores/events.ts'
 export { type StoreMultiplexerMessage, STORES_TAGS } from './state/stores/messages.ts'
 export { STORE_PROTOCOL } from './state/stores/protocol.ts'
-export { StoreMultiplexer, type StoreMultiplexerPorts } from './state/stores/store-multiplexer.ts'
+export type { StoreMultiplexerPorts } from './state/stores/multiplexed-store.ts'
+export { StoreMultiplexer } from './state/stores/store-multiplexer.ts'
 export { CrdtReplicator } from './state/values/crdt-replicator.ts'
 export type { CrdtReplicatorPorts } from './state/values/ports.ts'
 export type { CrdtReplicatorEvent } from './state/values/events.ts'

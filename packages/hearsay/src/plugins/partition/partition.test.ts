@@ -79,10 +79,10 @@ describe('partition detection', () => {
   it('reports healing as incomplete if the replicas cannot converge', async () => {
     const net = virtualNetwork()
     const [a, b] = (await formed(net, 2, { healingTimeoutMs: 30_000 })) as [HearsayNode, HearsayNode]
-    const [store] = await Promise.all([a.store('s'), b.store('s', { maxValueBytes: 8 })])
+    const [store] = await Promise.all([a.store('s'), b.store('s', { maxKeys: 1 })])
     await net.advance(5000)
     const heal = net.partition([a], [b])
-    await net.settle(store.set('k', 'a value that b rejects'))
+    await net.settle(store.batch(['more', 'keys', 'than', 'b', 'accepts'].map((key) => ({ key, value: '' }))))
     await net.advance(20_000)
     const reports: HealingReport[] = []
     a.on('healed', (report) => reports.push(report))

@@ -1,6 +1,5 @@
 import { HearsayError } from '../../base/errors.ts'
 import type { Peers } from '../../core/ports.ts'
-import type { Host } from '../../host/host.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { FLOW_PROTOCOL, TopicFlowControl } from '../../protocols/dissemination/index.ts'
 import type { TopicSubscriber } from './topic-subscriber.ts'
@@ -124,49 +123,5 @@ export class Backpressure {
     this.#queued.clear()
     const error = new HearsayError('ERR_CLOSED', 'the node was closed while waiting for slow subscribers')
     for (const queued of waiting) queued.fail(error)
-  }
-}
-
-/** How long a loop of awaited publishes may run before it lets the event loop handle I/O and timers. */
-const TURN_MS = 5
-/** The same limit as a count, because virtual time does not advance during the loop. */
-const PUBLISHES_PER_TURN = 4096
-
-/** Tracks the publishes in one turn of the event loop, so that they can be batched, and cannot starve other work. */
-export class Turn {
-  readonly #host: Host
-  readonly #flush: () => void
-  #nextTurn: Promise<void> | undefined
-  #resolve: (() => void) | undefined
-  #startedAt = 0
-  #publishes = 0
-
-  /** @param flush - Sends the batches: after a turn's first callback that publishes, for latency, and when the turn ends. */
-  constructor(host: Host, flush: () => void) {
-    this.#host = host
-    this.#flush = flush
-  }
-
-  /** A promise for the next turn, if this turn's budget is used up. */
-  get next(): Promise<void> | undefined {
-    return this.#nextTurn
-  }
-
-  /** Counts a publish. */
-  count(): void {
-    if (this.#publishes++ === 0) {
-      this.#startedAt = this.#host.elapsed()
-      this.#host.afterCallback(this.#flush)
-      this.#host.defer(() => this.end())
-    } else if (this.#publishes >= PUBLISHES_PER_TURN || this.#host.elapsed() - this.#startedAt >= TURN_MS)
-      this.#nextTurn ??= new Promise((resolve) => (this.#resolve = resolve))
-  }
-
-  /** Ends the turn, and resumes the publishers that wait for the next one. */
-  end(): void {
-    this.#resolve?.()
-    this.#nextTurn = this.#resolve = undefined
-    this.#publishes = 0
-    this.#flush()
   }
 }

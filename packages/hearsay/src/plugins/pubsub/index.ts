@@ -1,11 +1,11 @@
 import { HearsayError } from '../../base/errors.ts'
 import type { Overrides } from '../../base/overrides.ts'
 import type { Plugin } from '../../node/plugin.ts'
+import type { Codec } from '../shared/codec.ts'
 import { type RetentionOptions, retentionOptions } from '../../protocols/dissemination/index.ts'
 import type { Topic } from './topic.ts'
 import type {
   BroadcastStats,
-  Codec,
   PublishOptions,
   PublishResult,
   TopicGap,

@@ -1,3 +1,5 @@
+import type { Codec, CodecName } from '../shared/codec.ts'
+
 /** The delivery order of a topic. See {@link TopicOptions.order}. */
 export type OrderName = 'none' | 'sender' | 'causal'
 
@@ -15,25 +17,6 @@ export type OverflowPolicy = 'drop' | 'block'
 
 /** All values of {@link OverflowPolicy}. */
 export const OVERFLOW_POLICIES: readonly OverflowPolicy[] = ['drop', 'block']
-
-/**
- * Converts a topic's values to and from payloads.
- *
- * @example
- * const dates: Codec<Date> = {
- *   encode: (date) => date.toISOString(),
- *   decode: (payload) => new Date(new TextDecoder().decode(payload)),
- * }
- */
-export interface Codec<T> {
-  /** Returns bytes, or a string to send as UTF-8. If it throws, `publish()` rejects and nothing is sent. */
-  encode(value: T): Uint8Array | string
-  /** If it throws, the subscriber gets a `gap` with the reason `undecodable` instead of the message. */
-  decode(payload: Uint8Array): T
-}
-
-/** The built-in codecs. */
-export type CodecName = 'bytes' | 'text' | 'json'
 
 /** A message received on a topic or as a broadcast. */
 export interface TopicMessage<T = Uint8Array> {

@@ -16,12 +16,16 @@ import {
 import { memberOf } from '../shared/context.ts'
 import { DrainState } from '../shared/drain-state.ts'
 import { copyPayload } from '../shared/payload.ts'
-import { Backpressure, Turn } from './backpressure.ts'
+import { Turn } from '../shared/turn.ts'
+import { Backpressure } from './backpressure.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { messageIdPrefix } from './message-id.ts'
 import { type Subscription, Topic, type TopicHost } from './topic.ts'
 import type { BroadcastStats, PublishResult, ReadyOptions, TopicOptions } from './topic-api.ts'
 import { Tracing } from './tracing.ts'
+
+/** The maximum number of publishes in one turn of the event loop. */
+const PUBLISHES_PER_TURN = 4096
 
 /** How long a node stays subscribed after its last handle has closed, so that reopening a topic costs nothing. */
 const LINGER_MS = 5000
@@ -59,7 +63,7 @@ export class TopicRegistry implements TopicHost {
     )
     this.#mounted = mounted
     this.#layer = mounted.layer
-    this.#turn = new Turn(host, () => context.run(() => this.#layer.publisher.flush()))
+    this.#turn = new Turn(host, PUBLISHES_PER_TURN, () => context.run(() => this.#layer.publisher.flush()))
     this.backpressure = new Backpressure(context, () => this.#wake())
     mounted.on('batch', (event) => this.#onBatch(event))
     mounted.on('gap', ({ type: _type, ...gap }) => this.#dispatchers.get(gap.topic)?.addGap(gap))

@@ -5,9 +5,8 @@ import type { BoundedStreamOptions } from '../../node/bounded-stream.ts'
 import { safely } from '../../node/safely.ts'
 import type { PublishMode } from '../../protocols/dissemination/index.ts'
 import type { Backpressure } from './backpressure.ts'
-import { decodeText, encodeValue, resolveCodec } from './codec.ts'
+import { type Codec, decodeText, encodeValue, resolveCodec } from '../shared/codec.ts'
 import type {
-  Codec,
   OrderName,
   PublishOptions,
   PublishResult,

@@ -1,4 +1,5 @@
 import type { Plugin } from '../../node/plugin.ts'
+import type { Codec } from '../shared/codec.ts'
 import type { ReplicatedStore } from './replicated-store.ts'
 import type { OpenStoreOptions, StoreInfo } from './store-api.ts'
 import { StoreRegistry } from './store-registry.ts'
@@ -9,12 +10,32 @@ export type * from './store-api.ts'
 /** The methods that {@link store} adds to a node. */
 export interface StoreApi {
   /**
+   * Opens a store of strings.
+   *
+   * @example
+   * const names = await node.store('names', { codec: 'text' })
+   */
+  store(name: string, options: OpenStoreOptions<string> & { readonly codec: 'text' }): Promise<ReplicatedStore<string>>
+  /**
+   * Opens a store of typed values.
+   *
+   * @example
+   * const users = await node.store<{ name: string }>('users', { codec: 'json' })
+   * await users.set('42', { name: 'Ada' })
+   * console.log(users.get('42')?.value.name)
+   */
+  store<T = unknown>(
+    name: string,
+    options: OpenStoreOptions<T> & { readonly codec: 'json' | Codec<T> },
+  ): Promise<ReplicatedStore<T>>
+  /**
    * Opens an eventually consistent key-value store. Every node that opens it holds a full replica and accepts writes.
    * The `durable` option persists the replica across restarts.
    *
    * @param name - 1 to 128 bytes of UTF-8.
-   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BUSY` if the store is already open on this node; `ERR_ABORTED`;
-   *   `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BUSY` if the store or its folder is already open; `ERR_CORRUPT`,
+   *   `ERR_UNSUPPORTED` or `ERR_BAD_OPTION` if the folder is damaged, has a newer format or holds something else;
+   *   `ERR_ABORTED`; `ERR_CLOSED`.
    * @throws {OptionError} If a store setting is invalid.
    * @example
    * const config = await node.store('config')
@@ -47,8 +68,9 @@ export function store(): Plugin<StoreApi> {
     name: 'store',
     setup(context) {
       const registry = new StoreRegistry(context)
-      context.hook('close', () => registry.close())
-      return { store: (name, options = {}) => registry.open(name, options), stores: () => registry.info() }
+      const open = <T>(name: string, options: OpenStoreOptions<T> = {}): Promise<ReplicatedStore<T>> =>
+        registry.open(name, options)
+      return { store: open, stores: () => registry.info() }
     },
   }
 }

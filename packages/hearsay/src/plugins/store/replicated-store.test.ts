@@ -3,7 +3,9 @@ import { describe, expect, it } from 'vitest'
 import { SlowStorage } from '../../../../../test/support/slow-storage.ts'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
-import type { HearsayNode, NodeWarning } from '../../index.ts'
+import { GCounter, type HearsayNode, type NodeWarning } from '../../index.ts'
+import { MemoryStorage } from '../../protocols/state/index.ts'
+import { writeChecksum } from '../../protocols/state/store/checksum.ts'
 import type { ReplicatedStore } from './replicated-store.ts'
 import type { OpenStoreOptions, StoredChange, StoreInfo } from './store-api.ts'
 
@@ -48,7 +50,7 @@ describe('ReplicatedStore', () => {
       [['y']],
       [],
     ])
-    await two.close()
+    await net.settle(two.close())
     await net.advance(5000)
     expect(a.stores()[0]?.peers).toEqual([])
   })
@@ -133,6 +135,8 @@ describe('ReplicatedStore', () => {
     stop.abort()
     await expect(alone).rejects.toMatchObject({ code: 'ERR_ABORTED' })
     expect(one.get('there')).toBeUndefined()
+    const tooMany = net.settle(one.session().set('x', 'y', { replicas: 3, timeoutMs: 2000 }), 2001)
+    await expect(tooMany).rejects.toThrow('did not reach 3 replicas within 2000 ms (1 other nodes')
     await expect(one.set('x', 'y', { replicas: 0 })).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
   })
 
@@ -154,7 +158,8 @@ describe('ReplicatedStore', () => {
     await net.advance(100)
     expect(two.get('key')?.text).toBe('value')
     const last = one.set('key', 'last')
-    await net.settle(one.close())
+    disk.flush()
+    await net.settle(one.close({ timeoutMs: 1000 }))
     await last
     await net.advance(100)
     expect([disk.isClosed, two.get('key')?.text]).toEqual([true, 'last'])
@@ -163,12 +168,12 @@ describe('ReplicatedStore', () => {
   })
 
   it('rejects pending and new writes after a storage failure', async () => {
-    const node = await virtualNetwork().createNode()
-    const store = await node.store('x', { durable: new SlowStorage() })
-    const writing = expect(store.set('key', 'value')).rejects.toMatchObject({ code: 'ERR_FILE' })
-    store.fail(new Error('no space left'))
-    await writing
-    await expect(store.set('key', 'again')).rejects.toThrow('store "x" cannot be written: no space left')
+    const net = virtualNetwork()
+    const node = await net.createNode()
+    const store = await node.store('x', { durable: '/x' })
+    net.disk(node).fill()
+    await expect(net.settle(store.set('key', 'value'))).rejects.toMatchObject({ code: 'ERR_FILE' })
+    await expect(store.set('key', 'again')).rejects.toThrow('store "x" cannot be written')
   })
 
   it('keeps concurrent values under the policy "all" until a write replaces them', async () => {
@@ -267,7 +272,7 @@ describe('StoreSession', () => {
     const session = store.session()
     for (const token of ['', 'nonsense', `${session.token}AA`])
       expect(() => store.session(token)).toThrow('invalid session token')
-    await store.close()
+    await store.close({ signal: AbortSignal.abort() })
     expect(() => session.get('a')).toThrow('the store "x" is closed')
     await expect(session.set('a', '1')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
   })
@@ -308,7 +313,7 @@ describe('the read-only-minority policy', () => {
 describe('store errors', () => {
   it('rejects invalid writes and options with a code, and writes nothing', async () => {
     const node = await virtualNetwork().createNode()
-    const store = await node.store('x', { maxValueBytes: 3, maxRecords: 1 })
+    const store = await node.store('x', { maxValueBytes: 3, maxKeys: 1 })
     const invalid: readonly (readonly [Promise<void>, string])[] = [
       [store.set('', 'v'), 'ERR_BAD_KEY'],
       [store.set('a', 'long'), 'ERR_TOO_LARGE'],
@@ -349,11 +354,100 @@ describe('store errors', () => {
     const net = virtualNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const warnings: NodeWarning[] = []
-    b.on('warning', (warning) => warnings.push(warning))
-    const [one] = await Promise.all([a.store('x'), b.store('x', { maxValueBytes: 3 })])
-    await one.set('large\n', 'four')
+    b.on('warning', (warning) => warning.code === 'ERR_STORE_REJECTED' && warnings.push(warning))
+    const [one] = await Promise.all([a.store('x'), b.store('x', { maxKeys: 1 })])
+    await one.batch(['a', 'b', 'c', 'd', 'e\n'].map((key) => ({ key, value: '' })))
     await net.advance(3000)
-    expect(warnings).toMatchObject([{ code: 'ERR_STORE_REJECTED', peer: a.address }])
-    expect(warnings[0]?.message).toContain(`store "x", key "large\\u000a", from ${a.address}`)
+    expect(warnings).toMatchObject([{ peer: a.address }])
+    expect(warnings[0]?.message).toContain(`store "x", key "e\\u000a", from ${a.address}`)
+  })
+
+  // regression: different conflicts settings never converged and gave no warning
+  it('converges despite different settings, and reports them until they are equal', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const warnings: NodeWarning[] = []
+    a.on('warning', (warning) => warnings.push(warning))
+    const [one, two] = [await a.store('x', { conflicts: { '': 'all' } }), await b.store('x', { maxValueBytes: 3 })]
+    await Promise.all([one.set('key', 'long value'), two.set('key', 'two')])
+    await net.until(() => one.digest === two.digest)
+    expect([one.get('key')?.values.length, two.get('key')?.values.length]).toEqual([2, 1])
+    const difference = 'on n1: conflicts is {"": all} here and {} there, maxValueBytes is 1048576 here and 3 there'
+    const expected = [{ code: 'ERR_STORE_SETTINGS', message: expect.stringContaining(difference) as string }]
+    expect([warnings, a.findings()]).toMatchObject([expected, expected])
+    await net.settle(two.close())
+    await net.settle((await b.store('x', { conflicts: { '': 'all' } })).ready())
+    expect(a.findings()).toEqual([])
+  })
+
+  // regression: a data folder opened under the name of another store
+  it('refuses a folder that holds something else, and leaves it as it is', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode()
+    const orders = await node.store('orders', { durable: '/orders' })
+    await orders.set('key', 'value')
+    await net.settle(orders.close())
+    await net.settle((await node.crdt('count', GCounter, { durable: '/count' })).close())
+    const { usedBytes } = net.disk(node)
+    await expect(node.store('users', { durable: '/orders' })).rejects.toThrow('holds store "orders", not "users"')
+    await expect(node.store('count', { durable: '/count' })).rejects.toThrow('holds data that is not a store')
+    expect(net.disk(node).usedBytes).toBe(usedBytes)
+    expect((await node.store('orders', { durable: '/orders' })).get('key')?.text).toBe('value')
+  })
+
+  it.each([
+    ['ERR_UNSUPPORTED', 0],
+    ['ERR_CORRUPT', 1],
+  ])('refuses a header of a newer format, or a damaged one, with %s', async (code, damage) => {
+    const header = Uint8Array.of(2, ...new Uint8Array(8))
+    writeChecksum(header)
+    header[0] = 2 + damage
+    const durable = new MemoryStorage()
+    durable.write([['\0store', header]], () => {})
+    await expect((await virtualNetwork().createNode()).store('x', { durable })).rejects.toMatchObject({ code })
+    expect([...durable.entries('')]).toHaveLength(1)
+  })
+})
+
+describe('a store with a codec', () => {
+  it('reads, watches and merges typed values', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const union = (carts: readonly string[][]): string[] => carts.flat().sort()
+    const open = (node: HearsayNode) => node.store<string[]>('carts', { codec: 'json', conflicts: { '': union } })
+    const [one, two] = [await open(a), await open(b)]
+    const changes = two.watch()
+    await one.batch([
+      { key: 'ann', value: ['tea'] },
+      { key: 'bob', value: ['milk'] },
+    ])
+    await two.session().set('ann', ['jam'], { ttlMs: 60_000 })
+    await net.until(() => one.digest === two.digest)
+    expect([...two.entries()].map(([key, { value }]) => [key, value])).toEqual([
+      ['ann', ['jam', 'tea']],
+      ['bob', ['milk']],
+    ])
+    expect(await changes.next()).toMatchObject({ value: { key: 'ann', entry: { value: ['jam', 'tea'] } } })
+    await expect(one.set('ann', [1n] as never)).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
+  })
+
+  it('reports a value that it cannot decode, and keeps the others readable', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const codes: string[] = []
+    b.on('warning', ({ code }) => codes.push(code))
+    const [text, json] = [await a.store('x', { codec: 'text' }), await b.store('x', { codec: 'json' })]
+    await Promise.all([text.set('a', '{'), text.set('b', '1')])
+    await net.settle(json.ready())
+    expect(() => json.get('a')).toThrow(expect.objectContaining({ code: 'ERR_UNDECODABLE' }))
+    expect([...json.entries()].map(([key, { value }]) => [key, value])).toEqual([['b', 1]])
+    expect(codes).toEqual(['ERR_STORE_SETTINGS', 'ERR_UNDECODABLE'])
+  })
+
+  it('returns a copy of the stored bytes', async () => {
+    const store = await (await virtualNetwork().createNode()).store('x')
+    await store.set('key', Uint8Array.of(1))
+    store.get('key')?.value.fill(9)
+    expect(store.get('key')?.value).toEqual(Uint8Array.of(1))
   })
 })

@@ -1,17 +1,29 @@
 import type { Overrides } from '../../base/overrides.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { PartitionPolicy } from '../../protocols/guard/index.ts'
-import type {
-  ConflictPolicy,
-  FetchStats,
-  KeyDifference,
-  StoreOptions,
-  StoreWrite,
-  WriteOptions,
-} from '../../protocols/state/index.ts'
+import type { FetchStats, KeyDifference, StoreOptions, WriteOptions } from '../../protocols/state/index.ts'
+import type { Codec, CodecName } from '../shared/codec.ts'
 
-/** Options for `node.store`. Use the same numeric options and `conflicts` on all nodes. */
-export interface OpenStoreOptions extends Overrides<StoreOptions> {
+/**
+ * How concurrent writes to a key are read: only the latest (`'last-writer'`), all of them (`'all'`), or merged by a
+ * function. The function gets the values newest first, in the same order on every node. It runs on each read, and its
+ * result is never stored, so it need not be associative or idempotent, but it must be deterministic.
+ */
+export type ConflictPolicy<T = Uint8Array> = 'last-writer' | 'all' | ((values: readonly T[], key: string) => T)
+
+/** What a store accepts as a value. The default codec also takes a string, and stores it as UTF-8. */
+export type StoreInput<T> = [T] extends [Uint8Array] ? T | string : T
+
+/**
+ * Options for `node.store`. Use the same `codec`, `conflicts` and limits on all nodes; a difference causes the warning
+ * `ERR_STORE_SETTINGS`.
+ */
+export interface OpenStoreOptions<T = Uint8Array> extends Overrides<StoreOptions> {
+  /**
+   * Converts values to and from bytes: `'bytes'` (the default), `'text'`, `'json'`, or your own {@link Codec}. The type of
+   * a `'json'` store is not checked at run time.
+   */
+  readonly codec?: CodecName | Codec<T> | undefined
   /**
    * A folder in which to persist the records (requires `npm install lmdb`), or a custom storage. By default, records
    * are kept in memory, and a restarted node recovers them from any peer that has the store open.
@@ -20,10 +32,10 @@ export interface OpenStoreOptions extends Overrides<StoreOptions> {
   /**
    * Conflict resolution for concurrent writes, per key prefix. The longest prefix applies. Default: `'last-writer'`.
    */
-  readonly conflicts?: Readonly<Record<string, ConflictPolicy>> | undefined
+  readonly conflicts?: Readonly<Record<string, ConflictPolicy<T>>> | undefined
   /**
-   * Repair priority, per key prefix. A peer with a large backlog receives higher priorities first; ties go to newer
-   * records, then to smaller ones. Default: 0.
+   * Repair priority, per key prefix. A node with a backlog fetches higher priorities first, and when the bandwidth
+   * budget is used up, only writes with a positive priority are still pushed. Default: 0.
    */
   readonly priorities?: Readonly<Record<string, number>> | undefined
   /**
@@ -36,9 +48,10 @@ export interface OpenStoreOptions extends Overrides<StoreOptions> {
 }
 
 /** One write in a batch. */
-export interface StoredWrite extends Omit<StoreWrite, 'value'> {
-  /** A string (stored as UTF-8) or bytes. Undefined deletes the key. */
-  readonly value: string | Uint8Array | undefined
+export interface StoredWrite<T = Uint8Array> extends WriteOptions {
+  readonly key: string
+  /** Undefined deletes the key. */
+  readonly value: StoreInput<T> | undefined
 }
 
 /** Options that control when a write is acknowledged. */
@@ -46,10 +59,11 @@ export interface WriteAckOptions {
   /**
    * The number of nodes, including this one, on which the write must be durable before it resolves. Default: 1.
    *
-   * With 2, the write survives the loss of this node's disk. That adds about 100 ms, shared by concurrent writes. The
-   * write waits indefinitely if too few peers are available.
+   * With 2, the write survives the loss of this node. That adds a round trip, and the peer's disk flush if it is durable.
    */
   readonly replicas?: number | undefined
+  /** How long to wait for replicas, in milliseconds. The write is not rolled back on timeout. Default: 30,000. */
+  readonly timeoutMs?: number | undefined
   /** Stops waiting for replicas when aborted. The write is not rolled back. */
   readonly signal?: AbortSignal | undefined
 }
@@ -57,24 +71,39 @@ export interface WriteAckOptions {
 /** Options for {@link ReplicatedStore.set}. */
 export interface StoredWriteOptions extends WriteOptions, WriteAckOptions {}
 
+/** Options for {@link ReplicatedStore.watch}. */
+export interface WatchOptions {
+  /**
+   * Replays the latest change of every key that changed after this `version`, taken from an earlier change or from the
+   * store. If it is 0, came from another process, or is more than 16,384 changes old, all keys and remembered deletions
+   * are replayed. By default, only future changes are reported.
+   */
+  readonly since?: number
+  /** Stops the operation when aborted. */
+  readonly signal?: AbortSignal
+}
+
 /** A local or remote change to one key. */
-export interface StoredChange {
+export interface StoredChange<T = Uint8Array> {
   readonly key: string
   /** The current entry, or undefined if the key was deleted or has expired. */
-  readonly entry: StoredEntry | undefined
+  readonly entry: StoredEntry<T> | undefined
   /** Pass this to `watch` as `since` to resume after this change. */
   readonly version: number
 }
 
 /** The value of a key and its metadata. */
-export interface StoredEntry {
-  readonly value: Uint8Array
-  /** The value decoded as UTF-8. */
+export interface StoredEntry<T = Uint8Array> {
+  /** The value, as decoded by the store's codec. */
+  readonly value: T
+  /** The stored bytes, decoded as UTF-8. */
   readonly text: string
   /** All concurrent values, newest first. There is more than one only under the conflict policy `'all'`. */
-  readonly values: readonly Uint8Array[]
+  readonly values: readonly T[]
   /** The time of the write by the writer's clock, in milliseconds since the Unix epoch. */
   readonly writtenAt: number
+  /** When the value expires, in milliseconds since the Unix epoch. Undefined if it has no time to live. */
+  readonly expiresAt: number | undefined
   /** The causal context of this read. Pass it to a write to replace exactly these values. */
   readonly seen: NonNullable<WriteOptions['seen']>
   /** The store's {@link ReplicatedStore.syncedAt} at the time of the read. */
@@ -86,14 +115,20 @@ export interface StoreInfo {
   readonly name: string
   /** The number of keys that have a value. */
   readonly size: number
+  /** The number of deleted or expired keys that are still remembered. */
+  readonly tombstones: number
+  /** The number of keys in the store's `quarantine`, which wait for an operator's decision. */
+  readonly quarantined: number
   /** False while the partition policy or a storage failure makes the store reject writes. */
   readonly mayWrite: boolean
   /** A hex digest of the contents. Replicas that hold the same records have the same digest. */
   readonly digest: string
-  /** Names of live members known to have the store open. At most 32 are tracked. */
+  /** Names of live members known to have the store open. At most 64 of this region are tracked, and 16 of each other. */
   readonly peers: readonly string[]
   readonly recordsSent: number
   readonly recordsReceived: number
+  /** The part of `recordsReceived` that came from other regions. */
+  readonly crossRegionRecords: number
   /** Anti-entropy totals since the store was opened. */
   readonly fetched: FetchStats
   /** The last completed comparison, if any. */

@@ -1,82 +1,94 @@
 import type { PeerId } from '../../core/env.ts'
-import type { PluginContext } from '../../node/plugin.ts'
 import type { RepairProgress } from '../../protocols/guard/index.ts'
-import type { MultiplexedStore, ReplicaDifference, StoreMultiplexer } from '../../protocols/state/index.ts'
-import { MAX_LISTED_KEYS } from '../../protocols/state/store/key-diff-collector.ts'
+import type { MultiplexedStore, ReplicaDifference } from '../../protocols/state/index.ts'
 import type { DataRepair } from '../partition/partition.ts'
+import type { Context } from '../shared/context.ts'
 
-/** One store's progress in a repair round. */
-interface StoreProgress {
-  readonly repaired: Set<PeerId>
-  readonly verified: Set<PeerId>
-  /** The peers with which a comparison is queued or running. */
-  readonly comparing: Set<PeerId>
+/** A store that is being written to never compares equal, so this many complete syncs count as verified too. */
+const MAX_ROUNDS = 3
+
+/** The progress with one peer of one store. */
+interface PeerProgress {
+  isBusy: boolean
+  /** Whether this node has everything that the peer had when the healing started. */
+  isRepaired: boolean
+  /** The number of times that the peer has confirmed that it has everything that this node had. */
+  rounds: number
+  isVerified: boolean
 }
 
 /**
- * The data and verification phases of partition healing. Each store first compares with every peer, which fetches the
- * records that it lacks. It then compares again until the only differences are writes made after the round started, so
- * that a store under constant load can be verified too.
+ * The data and verification phases of partition healing. Each store first fetches what it lacks from every peer. It then
+ * has each peer fetch from it, and compares again, until their digests are equal.
  */
 export class StoreHealing implements DataRepair {
-  readonly #context: PluginContext
-  readonly #layer: StoreMultiplexer
+  readonly #context: Context
   readonly #stores: () => readonly MultiplexedStore[]
-  #progress = new WeakMap<MultiplexedStore, StoreProgress>()
-  #startedAtMs = 0
+  #progress = new WeakMap<MultiplexedStore, Map<PeerId, PeerProgress>>()
 
   /** @param stores - Returns the open stores. */
-  constructor(context: PluginContext, layer: StoreMultiplexer, stores: () => readonly MultiplexedStore[]) {
+  constructor(context: Context, stores: () => readonly MultiplexedStore[]) {
     this.#context = context
-    this.#layer = layer
     this.#stores = stores
   }
 
   get progress(): RepairProgress {
     const stores = this.#stores()
-    const remaining = (phase: 'repaired' | 'verified'): number =>
-      stores.flatMap((open) => open.peers.live.filter((peer) => !this.#progressOf(open)[phase].has(peer))).length
-    return { replicas: stores.length, unrepaired: remaining('repaired'), unverified: remaining('verified') }
+    const all = stores.flatMap((store) => store.peers.live.map(({ id }) => this.#progressOf(store, id)))
+    return {
+      replicas: stores.length,
+      unrepaired: all.filter(({ isRepaired }) => !isRepaired).length,
+      unverified: all.filter(({ isVerified }) => !isVerified).length,
+    }
   }
 
   /** Also looks for peers, because a member may have opened a store while it was unreachable. */
   restart(): void {
     this.#progress = new WeakMap()
-    this.#startedAtMs = this.#context.host.wallClock()
-    for (const { name } of this.#stores()) this.#context.run(() => this.#layer.findPeers(name))
+    for (const store of this.#stores()) this.#context.run(() => store.findPeers())
   }
 
   resume(): void {
-    for (const open of this.#stores()) {
-      const progress = this.#progressOf(open)
-      for (const peer of open.peers.live)
-        if (!progress.verified.has(peer) && !progress.comparing.has(peer)) this.#compare(open, peer, progress)
+    for (const store of this.#stores()) this.#context.run(() => this.#advance(store))
+  }
+
+  /** Fetches from one peer at a time, because the peers on the other side all have the same records. */
+  #advance(store: MultiplexedStore): void {
+    const peers = store.peers.live.map(({ id }) => ({ id, progress: this.#progressOf(store, id) }))
+    const unrepaired = peers.filter(({ progress }) => !progress.isRepaired)
+    if (unrepaired.some(({ progress }) => progress.isBusy)) return
+    const due = unrepaired.length > 0 ? unrepaired.slice(0, 1) : peers
+    for (const { id, progress } of due) {
+      if (progress.isBusy || progress.isVerified) continue
+      progress.isBusy = true
+      if (progress.isRepaired) this.#verify(store, id, progress)
+      else store.replica.compareWith(id, (difference) => this.#onRepaired(store, progress, difference))
     }
   }
 
-  #compare({ store }: MultiplexedStore, peer: PeerId, { repaired, verified, comparing }: StoreProgress): void {
-    const startedAtMs = this.#startedAtMs
+  #onRepaired(store: MultiplexedStore, progress: PeerProgress, difference: ReplicaDifference | undefined): void {
+    progress.isBusy = false
+    progress.isRepaired = difference?.isComplete === true
+    if (progress.isRepaired) this.#advance(store)
+  }
+
+  #verify({ replica }: MultiplexedStore, peer: PeerId, progress: PeerProgress): void {
     const onCompared = (difference: ReplicaDifference | undefined): void => {
-      comparing.delete(peer)
-      if (difference === undefined) return
-      if (repaired.has(peer) && isNewerThan(difference, startedAtMs)) verified.add(peer)
-      repaired.add(peer)
+      progress.isBusy = false
+      if (difference?.isComplete !== true) return
+      progress.isVerified =
+        difference.missingLocally + difference.missingRemotely === 0 || progress.rounds >= MAX_ROUNDS
     }
-    comparing.add(peer)
-    this.#context.run(() => store.compareWith(peer, onCompared))
+    replica.requestPull(peer, (isStored) => {
+      if (isStored) progress.rounds++
+      replica.compareWith(peer, onCompared)
+    })
   }
 
-  #progressOf(open: MultiplexedStore): StoreProgress {
-    const progress = this.#progress.get(open) ?? { repaired: new Set(), verified: new Set(), comparing: new Set() }
-    this.#progress.set(open, progress)
+  #progressOf(store: MultiplexedStore, peer: PeerId): PeerProgress {
+    const byPeer = this.#progress.get(store) ?? new Map<PeerId, PeerProgress>()
+    const progress = byPeer.get(peer) ?? { isBusy: false, isRepaired: false, rounds: 0, isVerified: false }
+    this.#progress.set(store, byPeer.set(peer, progress))
     return progress
   }
-}
-
-/** Returns whether every key that differs has been written since a time. A truncated list proves nothing. */
-function isNewerThan({ keys }: ReplicaDifference, sinceMs: number): boolean {
-  return (
-    keys.length < MAX_LISTED_KEYS &&
-    keys.every(({ local, remote }) => Math.max(local?.writtenAt ?? 0, remote?.writtenAt ?? 0) >= sinceMs)
-  )
 }

@@ -4,17 +4,21 @@ import type { ComparisonInfo, StoreInfo } from './store-api.ts'
 
 /** Builds the public status of a store. `nameOf` maps a peer id to its member name. */
 export function storeInfo(
-  { name, store, peers, traffic }: MultiplexedStore,
+  { name, replica: store, peers, recordsSent, recordsReceived, crossRegionRecords }: MultiplexedStore,
   nameOf: (peer: PeerId) => string,
 ): Omit<StoreInfo, 'mayWrite'> {
-  const { live } = peers
+  const live = peers.live.map(({ id }) => id)
   const { comparison } = store
   return {
     name,
     size: store.size,
+    tombstones: store.tombstones,
+    quarantined: store.quarantineSize,
     digest: store.digest,
     peers: live.map(nameOf).sort(),
-    ...traffic,
+    recordsSent,
+    recordsReceived,
+    crossRegionRecords,
     comparison: comparison && comparisonInfo(comparison, nameOf),
     fetched: store.fetched,
     divergent: store.divergences

@@ -2,20 +2,9 @@ import { fromBase64, toBase64 } from '../shared/base64.ts'
 import { checkSignalOption } from '../../node/option-types.ts'
 import { badOption, checkString } from '../../base/errors.ts'
 import type { CausalSession } from '../../protocols/state/index.ts'
-import type { StoredEntry, StoredWrite, StoredWriteOptions } from './store-api.ts'
-import { storedEntry } from './stored-entry.ts'
-import { validateSet } from './validate-options.ts'
-
-/** The store services that a {@link StoreSession} uses. */
-export interface SessionHost {
-  /** Returns the store's `syncedAt`. */
-  syncedAt(): number | undefined
-  /** Runs a read. Throws `ERR_CLOSED` if the store is closed, and converts protocol errors to HearsayError. */
-  read<T>(action: () => T): T
-  write(writes: readonly StoredWrite[]): Promise<void>
-  /** @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`. */
-  until(begin: () => Promise<void>, signal: AbortSignal | undefined): Promise<void>
-}
+import type { OpenStore } from './open-store.ts'
+import type { StoredEntry, StoredWrite, StoredWriteOptions, StoreInput, WriteAckOptions } from './store-api.ts'
+import { validateAckOptions, validateSet, validateWrites } from './validate-options.ts'
 
 /**
  * A causally consistent view of a store for one client: it reads its own writes, its reads are monotonic, and it never
@@ -29,14 +18,14 @@ export interface SessionHost {
  * await session.ready()
  * session.get('carts/7')
  */
-export class StoreSession {
+export class StoreSession<T = Uint8Array> {
   readonly #session: CausalSession
-  readonly #host: SessionHost
+  readonly #store: OpenStore<T>
 
   /** @internal Use `store.session`. */
-  constructor(session: CausalSession, host: SessionHost) {
+  constructor(store: OpenStore<T>, session: CausalSession) {
     this.#session = session
-    this.#host = host
+    this.#store = store
   }
 
   /**
@@ -48,7 +37,7 @@ export class StoreSession {
    * const response = new Response('saved', { headers: { 'x-session': session.token } })
    */
   get token(): string {
-    return encodeToken(this.#host.read(() => this.#session.token))
+    return encodeToken(this.#store.read(() => this.#session.token))
   }
 
   /**
@@ -61,9 +50,10 @@ export class StoreSession {
    */
   async ready(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     const { signal } = checkSignalOption(options)
+    this.#store.assertOpen()
     let stop = (): void => {}
     const caughtUp = (): Promise<void> => new Promise((resolve) => (stop = this.#session.onceCaughtUp(resolve)))
-    await this.#host.until(caughtUp, signal).finally(() => stop())
+    await this.#store.pending.run(caughtUp, signal).finally(() => stop())
   }
 
   /**
@@ -73,9 +63,9 @@ export class StoreSession {
    * @example
    * const cart = session.get('carts/7')?.text
    */
-  get(key: string): StoredEntry | undefined {
-    const entry = this.#host.read(() => this.#session.get(checkString('a key', key)))
-    return entry && storedEntry(entry, this.#host.syncedAt())
+  get(key: string): StoredEntry<T> | undefined {
+    const entry = this.#store.read(() => this.#session.get(checkString('a key', key)))
+    return entry && this.#store.decode(key, entry)
   }
 
   /**
@@ -85,38 +75,36 @@ export class StoreSession {
    * @example
    * const keys = session.entries('carts/').map(([key]) => key)
    */
-  entries(prefix = ''): [key: string, entry: StoredEntry][] {
-    const entries = this.#host.read(() => [...this.#session.entries(checkString('a prefix', prefix))])
-    return entries.map(([key, entry]) => [key, storedEntry(entry, this.#host.syncedAt())])
+  entries(prefix = ''): [key: string, entry: StoredEntry<T>][] {
+    return [...this.#store.decodeAll(this.#session.entries(checkString('a prefix', prefix)))]
   }
 
   /**
-   * Writes a value. Resolves when it is durable on this node; the `replicas` and `signal` options are ignored.
+   * Writes a value. Resolves when it is durable on this node, or on `replicas` nodes.
    *
    * @throws {HearsayError} See {@link batch}.
    * @example
    * await session.set('carts/7', 'tea')
    */
-  async set(key: string, value: string | Uint8Array, options: StoredWriteOptions = {}): Promise<void> {
+  async set(key: string, value: StoreInput<T>, options?: StoredWriteOptions): Promise<void> {
     validateSet(key, value, options)
-    const { replicas: _replicas, signal: _signal, ...write } = options
-    await this.batch([{ ...write, key, value }])
+    await this.#store.write(this.#session, [{ key, value, ttlMs: options?.ttlMs, seen: options?.seen }], options)
   }
 
   /**
-   * Deletes a key. Resolves when the tombstone is durable on this node.
+   * Deletes a key. Resolves like {@link set}.
    *
    * @throws {HearsayError} See {@link batch}.
    * @example
    * await session.delete('carts/7')
    */
-  delete(key: string): Promise<void> {
-    return this.batch([{ key, value: undefined }])
+  delete(key: string, options?: WriteAckOptions): Promise<void> {
+    return this.batch([{ key, value: undefined }], options)
   }
 
   /**
-   * Applies several writes atomically: every session on every node sees all of them or none. Resolves when they are
-   * durable on this node.
+   * Applies several writes atomically: every session on every node sees all of them or none. Resolves like
+   * {@link set}.
    *
    * @throws {HearsayError} The errors of `ReplicatedStore.batch`; also `ERR_NOT_CAUGHT_UP` or
    *   `ERR_TOO_MANY_DEPENDENCIES`, in which case nothing was written.
@@ -126,8 +114,10 @@ export class StoreSession {
    *   { key: 'carts/7', value: undefined },
    * ])
    */
-  batch(writes: readonly StoredWrite[]): Promise<void> {
-    return this.#host.write(writes)
+  async batch(writes: readonly StoredWrite<T>[], options?: WriteAckOptions): Promise<void> {
+    validateAckOptions(options)
+    validateWrites(writes)
+    await this.#store.write(this.#session, writes, options)
   }
 }
 

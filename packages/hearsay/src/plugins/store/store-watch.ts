@@ -2,28 +2,32 @@ import { BoundedStream } from '../../node/bounded-stream.ts'
 import type { StoredChange } from './store-api.ts'
 
 /** The store services that a {@link StoreWatch} uses. */
-export interface WatchHost {
+export interface WatchHost<T> {
   /**
    * Returns the current state of a key, or undefined if it is unreadable. The key is reported again once it is
    * repaired.
    */
-  changeOf(key: string, version: number): StoredChange | undefined
-  onEnd(watch: StoreWatch): void
+  changeOf(key: string, version: number): StoredChange<T> | undefined
+  onEnd(watch: StoreWatch<T>): void
 }
 
 /**
  * One watcher's queue of unread changes, oldest first. The queue holds each key at most once and reads the value on
  * delivery, so a slow consumer skips intermediate values but never misses the current one.
  */
-export class StoreWatch implements AsyncIterableIterator<StoredChange> {
-  readonly #host: WatchHost
+export class StoreWatch<T> implements AsyncIterableIterator<StoredChange<T>> {
+  readonly #host: WatchHost<T>
+  /** The changes that precede the queue. They are read lazily, because they may be all keys of a large store. */
+  #replay: Iterator<readonly [key: string, version: number]> | undefined
   /** The version of the latest unread change, by key. */
   readonly #waiting = new Map<string, number>()
   readonly #wakeups: BoundedStream<true>
 
-  constructor(signal: AbortSignal | undefined, host: WatchHost) {
+  constructor(signal: AbortSignal | undefined, host: WatchHost<T>, replay?: Iterable<readonly [string, number]>) {
     this.#host = host
+    this.#replay = replay?.[Symbol.iterator]()
     const onEnd = (): void => {
+      this.#replay = undefined
       this.#waiting.clear()
       host.onEnd(this)
     }
@@ -45,7 +49,7 @@ export class StoreWatch implements AsyncIterableIterator<StoredChange> {
     this.#wakeups.end()
   }
 
-  async next(): Promise<IteratorResult<StoredChange>> {
+  async next(): Promise<IteratorResult<StoredChange<T>>> {
     for (;;) {
       const value = this.#take()
       if (value !== undefined) return { done: false, value }
@@ -54,7 +58,7 @@ export class StoreWatch implements AsyncIterableIterator<StoredChange> {
     }
   }
 
-  async return(): Promise<IteratorResult<StoredChange>> {
+  async return(): Promise<IteratorResult<StoredChange<T>>> {
     this.end()
     return { done: true, value: undefined }
   }
@@ -63,7 +67,13 @@ export class StoreWatch implements AsyncIterableIterator<StoredChange> {
     return this
   }
 
-  #take(): StoredChange | undefined {
+  #take(): StoredChange<T> | undefined {
+    while (this.#replay !== undefined) {
+      const next = this.#replay.next()
+      if (next.done === true) this.#replay = undefined
+      const change = next.done === true ? undefined : this.#host.changeOf(...next.value)
+      if (change !== undefined) return change
+    }
     for (const [key, version] of this.#waiting) {
       this.#waiting.delete(key)
       const change = this.#host.changeOf(key, version)

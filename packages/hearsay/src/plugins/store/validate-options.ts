@@ -1,15 +1,19 @@
 import type { PartitionPolicy } from '../../protocols/guard/index.ts'
 import { OptionError } from '../../base/option-error.ts'
-import { type ConflictPolicy, type StoreOptions, storeOptions } from '../../protocols/state/index.ts'
+import { type StoreOptions, storeOptions } from '../../protocols/state/index.ts'
 import { badOption, checkString, HearsayError } from '../../base/errors.ts'
-import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
+import { checkDelay, checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
+import { type Codec, resolveCodec } from '../shared/codec.ts'
 import { checkName } from '../shared/validation.ts'
-import type { OpenStoreOptions, StoredWrite, StoredWriteOptions, WriteAckOptions } from './store-api.ts'
+import type { ConflictPolicy, OpenStoreOptions, StoredWrite, StoredWriteOptions, WriteAckOptions } from './store-api.ts'
 
 /** Validated store options, with defaults applied. */
-export interface ValidatedStoreOptions extends Pick<OpenStoreOptions, 'signal'> {
+export interface ValidatedStoreOptions<T> extends Pick<OpenStoreOptions, 'signal'> {
+  readonly codec: Codec<T>
+  /** Undefined for a custom codec. */
+  readonly codecName: string | undefined
   readonly policy: PartitionPolicy<string>
-  readonly conflicts: Readonly<Record<string, ConflictPolicy>>
+  readonly conflicts: Readonly<Record<string, ConflictPolicy<T>>>
   readonly priorities: Readonly<Record<string, number>>
   readonly settings: StoreOptions
 }
@@ -20,15 +24,15 @@ export interface ValidatedStoreOptions extends Pick<OpenStoreOptions, 'signal'> 
  * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_ABORTED`.
  * @throws {OptionError} If a numeric option is out of range or unknown.
  */
-export function validateStoreOptions(
+export function validateStoreOptions<T>(
   name: string,
-  options: OpenStoreOptions,
+  options: OpenStoreOptions<T>,
   partition: object | undefined,
-): ValidatedStoreOptions {
+): ValidatedStoreOptions<T> {
   checkName('store', name)
   if (typeof options !== 'object' || (options as unknown) === null || Array.isArray(options))
     throw badOption('the options must be an object')
-  const { durable, conflicts = {}, priorities = {}, policy = 'serve', signal, ...settings } = options
+  const { durable, codec = 'bytes', conflicts = {}, priorities = {}, policy = 'serve', signal, ...settings } = options
   checkOptionTypes(
     { conflicts, priorities, signal },
     { conflicts: ['object'], priorities: ['object'], signal: ['object'] },
@@ -44,11 +48,15 @@ export function validateStoreOptions(
   }
   for (const [prefix, weight] of Object.entries(priorities))
     if (!Number.isFinite(weight)) throw badOption(`priorities["${prefix}"] is ${String(weight)}, but must be a number`)
-  return { policy, conflicts, priorities, settings: storeOptions(settings), signal }
+  return {
+    ...{ policy, conflicts, priorities, settings: storeOptions(settings), signal },
+    codec: resolveCodec(codec) as Codec<T>,
+    codecName: typeof codec === 'string' ? codec : undefined,
+  }
 }
 
 function isStorage(value: unknown): boolean {
-  return ['get', 'keys', 'write'].every((method) => typeof Reflect.get(Object(value), method) === 'function')
+  return ['get', 'entries', 'write'].every((method) => typeof Reflect.get(Object(value), method) === 'function')
 }
 
 function validatePolicy(policy: PartitionPolicy<string>, partition: object | undefined): void {
@@ -61,42 +69,56 @@ function validatePolicy(policy: PartitionPolicy<string>, partition: object | und
     )
 }
 
-const WRITE_OPTION_TYPES: OptionTypes<StoredWriteOptions> = {
-  ttlMs: ['number'],
-  seen: ['array'],
+const ACK_OPTION_TYPES: OptionTypes<WriteAckOptions> = {
   replicas: ['number'],
+  timeoutMs: ['number'],
   signal: ['object'],
 }
+const SET_OPTION_TYPES: OptionTypes<StoredWriteOptions> = { ttlMs: ['number'], seen: ['array'], ...ACK_OPTION_TYPES }
 
 /**
  * Validates the arguments of `set`. In a batch, an undefined value is a deletion; `set` must not delete by accident.
  * @throws {HearsayError} `ERR_BAD_OPTION`
  */
-export function validateSet(key: string, value: unknown, options: StoredWriteOptions): void {
+export function validateSet(key: string, value: unknown, options: StoredWriteOptions | undefined): void {
   checkString('a key', key)
   if (value === undefined) throw badOption(`the value of ${key} is undefined: use delete() to remove a key`)
-  checkOptionTypes(options, WRITE_OPTION_TYPES)
+  if (options === undefined) return
+  checkOptionTypes(options, SET_OPTION_TYPES)
+  checkSeen(options)
+  checkAck(options)
 }
 
 /** Validates the options of `delete()` and `batch()`. @throws {HearsayError} `ERR_BAD_OPTION` */
-export function validateAckOptions(options: WriteAckOptions): WriteAckOptions {
-  checkOptionTypes(options, { replicas: ['number'], signal: ['object'] })
-  const { replicas = 1 } = options
-  if (Number.isInteger(replicas) && replicas >= 1) return options
-  throw badOption(`replicas is ${replicas}, but must be a positive integer`)
+export function validateAckOptions(options: WriteAckOptions | undefined): void {
+  if (options === undefined) return
+  checkOptionTypes(options, ACK_OPTION_TYPES)
+  checkAck(options)
 }
 
-/** Validates the types in a batch. The replica checks sizes and ranges. @throws {HearsayError} `ERR_BAD_OPTION` */
-export function validateWrites(writes: readonly StoredWrite[]): void {
+/** Validates the types in a batch. The codec checks the values. @throws {HearsayError} `ERR_BAD_OPTION` */
+export function validateWrites<T>(writes: readonly StoredWrite<T>[]): void {
   const batch: unknown = writes
   if (!Array.isArray(batch)) throw badOption('a batch must be an array of writes, such as [{ key, value }]')
   for (const write of writes) {
-    checkOptionTypes(write, { key: ['string'], value: ['string', 'object'], ttlMs: ['number'], seen: ['array'] })
+    if (typeof write !== 'object' || (write as unknown) === null || !('value' in write))
+      throw badOption('each write needs a key and a value: pass the value undefined to delete the key')
+    const { value: _value, ...rest } = write
+    checkOptionTypes(rest, { key: ['string'], ttlMs: ['number'], seen: ['array'] })
     checkString('a key', write.key)
-    if (!('value' in write)) throw badOption('each write needs a value: pass undefined to delete the key')
-    if (!Array.from(write.seen ?? []).every(isTimestamp))
-      throw badOption('seen must be the `seen` property of an entry')
+    checkSeen(write)
   }
+}
+
+function checkAck({ replicas = 1, timeoutMs }: WriteAckOptions): void {
+  if (!Number.isInteger(replicas) || replicas < 1)
+    throw badOption(`replicas is ${replicas}, but must be a positive integer`)
+  checkDelay('timeoutMs', timeoutMs)
+}
+
+function checkSeen({ seen }: StoredWriteOptions): void {
+  if (seen !== undefined && !Array.from(seen).every(isTimestamp))
+    throw badOption('seen must be the `seen` property of an entry')
 }
 
 function isTimestamp(value: unknown): boolean {

@@ -17,10 +17,10 @@ export type {
   StoreComparison,
   ReplicaDifference,
 } from './store/comparison.ts'
-export type { StoreChange, StoreEntry, StoreWrite, WriteOptions } from './store/entry.ts'
-export type { StoreEvent, StoreRejectedEvent, StoreResyncedEvent } from './store/events.ts'
+export type { StoreEntry, StoreWrite, WriteCallbacks, WriteOptions } from './store/entry.ts'
+export type { StoreClockSkewEvent, StoreEvent, StoreQuarantinedEvent, StoreRejectedEvent } from './store/events.ts'
 export { type StoreOptions, storeOptions } from './store/options.ts'
-export type { ConflictPolicy, MergeValues } from './store/policies.ts'
+export type { ConflictPolicy } from './store/policies.ts'
 export { MemoryStorage, type RecordStorage, type StorageWrite } from './store/storage.ts'
 export { StoreError } from './store/store-error.ts'
 export type { CausalSession } from './store/session.ts'

@@ -15,27 +15,27 @@ export const deathCertificates: Experiment = {
   parameters: {
     nodes: `${NODES}, of which two are partitioned together and miss the deletion`,
     keys: KEYS,
-    certificates: 'active for 1 minute, then dormant for 10 more',
+    certificates: 'kept for 10 minutes',
     partition: '5 minutes; or 15 minutes, by which time the certificates have expired',
     runs: `${RUNS} of each`,
   },
   claims: [
-    noResurrectionClaim('dormant', 'Partition shorter than the certificate lifetime', 'source'),
+    noResurrectionClaim('kept', 'Partition shorter than the certificate lifetime', 'source'),
     noResurrectionClaim(
       'one-site',
-      'Partition shorter than the certificate lifetime, with dormant certificates left on only one node',
+      'Partition shorter than the certificate lifetime, with certificates left on only one node',
       'source',
     ),
     {
       id: 'without',
-      text: 'Partition longer than the certificate lifetime: minimum share of deleted keys that reappear',
+      text: 'No certificates left on any node: minimum share of deleted keys that reappear',
       measure: 'without',
       provenance: 'source',
       band: { min: 0.001 },
     },
     noResurrectionClaim(
-      'alone',
-      'Partition longer than the certificate lifetime, of a single node, which then resets its state',
+      'expired',
+      'Partition longer than the certificate lifetime, after which the nodes quarantine the keys',
       'pilot',
     ),
   ],
@@ -52,9 +52,9 @@ async function measure(context: RunContext): Promise<Measurements> {
   const shares = async (scenario: Omit<PartitionScenario, 'seed'>): Promise<number[]> =>
     await runner.run(RUNS, 1, (_, seed) => resurrectedShare({ ...scenario, seed }))
   return {
-    dormant: maxOf(await shares({ partitioned: 2, partitionMs: 5 * MINUTE })),
+    kept: maxOf(await shares({ partitioned: 2, partitionMs: 5 * MINUTE })),
     'one-site': maxOf(await shares({ partitioned: 2, partitionMs: 5 * MINUTE, retaining: 1 })),
-    without: minOf(await shares({ partitioned: 2, partitionMs: 15 * MINUTE })),
-    alone: maxOf(await shares({ partitioned: 1, partitionMs: 15 * MINUTE })),
+    without: minOf(await shares({ partitioned: 2, partitionMs: 5 * MINUTE, retaining: 0 })),
+    expired: maxOf(await shares({ partitioned: 2, partitionMs: 15 * MINUTE })),
   }
 }

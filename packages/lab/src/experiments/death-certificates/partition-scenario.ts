@@ -7,8 +7,8 @@ import { uniformPeerSampler } from '../cluster/uniform-peer-sampler.ts'
 export const NODES = 8
 /** The number of keys that are deleted. */
 export const KEYS = 50
-/** A tombstone (the paper's death certificate) is active for one minute and dormant for ten more. */
-const SETTINGS: Partial<StoreOptions> = { tombstoneMs: 60_000, dormantMs: 600_000 }
+/** A tombstone (the paper's death certificate) is kept for ten minutes. */
+const SETTINGS: Partial<StoreOptions> = { tombstoneMs: 600_000 }
 
 /** A scenario in which some nodes are partitioned while the others delete keys that all nodes had. */
 export interface PartitionScenario {
@@ -50,7 +50,7 @@ function storeCluster(seed: number, storages: readonly MemoryStorage[]): LayerCl
   const network = { latency: { kind: 'uniform', minMs: 1, maxMs: 50 } } as const
   return new LayerCluster({ seed, nodes: NODES, trace: 'off', network }, (stack, env, sim) => {
     const storage = storages[env.self] as MemoryStorage
-    const setup = { storage, secret: new Uint8Array(16), wallMs: () => EPOCH_MS + sim.now }
+    const setup = { storage, wallMs: () => EPOCH_MS + sim.now }
     return stack.mount(
       STORE_PROTOCOL,
       (own: Env) => new StoreReplica(own, uniformPeerSampler(sim, env), setup, SETTINGS),

@@ -20,37 +20,54 @@ export const MAX_LOGICAL = 0xffff
  */
 export const MAX_FUTURE_MS: number = 100 * 365 * 86_400_000
 
-const HIGH = 0x100000000
-
 /** Orders timestamps by time, then logical counter, then node. Returns a negative number if `a` is earlier. */
 export function compareTimestamps(a: HybridTimestamp, b: HybridTimestamp): number {
   return a.wallMs - b.wallMs || a.logical - b.logical || a.node - b.node
 }
 
+/** The size of an encoded timestamp. */
+export const TIMESTAMP_BYTES = 12
+
 /** Writes a timestamp as 12 bytes that sort in timestamp order. */
-export function writeTimestamp({ wallMs, logical, node }: HybridTimestamp, into: ByteWriter): void {
+export function writeTimestamp(stamp: HybridTimestamp, into: ByteWriter): void {
   const bytes = new Uint8Array(TIMESTAMP_BYTES)
-  const view = new DataView(bytes.buffer)
-  view.setUint16(0, Math.floor(wallMs / HIGH))
-  view.setUint32(2, wallMs % HIGH)
-  view.setUint16(6, logical)
-  view.setUint32(8, node)
+  putTimestamp(stamp, bytes, 0)
   into.raw(bytes)
+}
+
+/** Like {@link writeTimestamp}, but writes at an offset. Returns the offset just past the timestamp. */
+export function putTimestamp({ wallMs, logical, node }: HybridTimestamp, into: Uint8Array, at: number): number {
+  putWord(Math.floor(wallMs / 0x10000), into, at)
+  putWord(((wallMs % 0x10000) << 16) | logical, into, at + 4)
+  putWord(node, into, at + 8)
+  return at + TIMESTAMP_BYTES
+}
+
+/** Reads the output of {@link putTimestamp}. The caller checks the length. */
+export function timestampAt(bytes: Uint8Array, at: number): HybridTimestamp {
+  const middle = getWord(bytes, at + 4)
+  return {
+    wallMs: getWord(bytes, at) * 0x10000 + (middle >>> 16),
+    logical: middle & 0xffff,
+    node: getWord(bytes, at + 8),
+  }
 }
 
 /** Reads a timestamp. @throws {DecodeError} If it is truncated or later than the reader's `maxTimestampMs`. */
 export function readTimestamp(from: ByteReader): HybridTimestamp {
-  const { buffer, byteOffset } = from.raw('a timestamp', TIMESTAMP_BYTES)
-  const view = new DataView(buffer, byteOffset)
-  const stamp = {
-    wallMs: view.getUint16(0) * HIGH + view.getUint32(2),
-    logical: view.getUint16(6),
-    node: view.getUint32(8),
-  }
+  const stamp = timestampAt(from.raw('a timestamp', TIMESTAMP_BYTES), 0)
   const aheadMs = stamp.wallMs - from.maxTimestampMs
   if (aheadMs > 0)
     from.fail(`a timestamp of node ${stamp.node} is ${aheadMs} ms later than the allowed clock skew permits`)
   return stamp
 }
 
-const TIMESTAMP_BYTES = 12
+function putWord(word: number, into: Uint8Array, at: number): void {
+  for (let i = 0; i < 4; i++) into[at + i] = word >>> (24 - 8 * i)
+}
+
+function getWord(bytes: Uint8Array, at: number): number {
+  let word = 0
+  for (let i = 0; i < 4; i++) word = (word << 8) | (bytes[at + i] as number)
+  return word >>> 0
+}

@@ -23,6 +23,8 @@ export interface CausalViewOptions {
   readonly wallMs: () => number
   /** Dependencies older than this many milliseconds count as satisfied. */
   readonly causalMs: number
+  /** Dependencies further in the future count as satisfied too, because they would not expire in time. */
+  readonly maxClockSkewMs: number
 }
 
 /**
@@ -38,17 +40,34 @@ export class CausalView {
   readonly #waiting = new Map<string, Set<string>>()
   /** The latest write known to be visible, per key and clock. A dependency that was satisfied once stays satisfied. */
   readonly #satisfied = new BoundedMap<string, HybridTimestamp>(MAX_SATISFIED)
+  /** Until the stored records are loaded: the keys of those that may have to be hidden. */
+  #unchecked: Set<string> | undefined = new Set()
 
-  /** @param dependentKeys - The keys of the records that may have dependencies. */
-  constructor(records: RecordTable, options: CausalViewOptions, dependentKeys: readonly string[]) {
+  constructor(records: RecordTable, options: CausalViewOptions) {
     this.#records = records
     this.#options = options
-    for (const key of dependentKeys) {
-      const stored = records.read(key)
-      const isRecent = dependenciesOf(stored).some((dependency) => !this.isExpired(dependency))
-      if (stored !== undefined && isRecent) this.#hidden.set(key, { shown: undefined, stored, missing: undefined })
+  }
+
+  /** Whether sessions may use the view. */
+  get isLoaded(): boolean {
+    return this.#unchecked === undefined
+  }
+
+  /** Must be called for each stored record before {@link finishLoading}. */
+  load(record: EncodedRecord): void {
+    if (hasDependencies(record) && dependenciesOf(record).some((dependency) => !this.isExpired(dependency)))
+      this.#unchecked?.add(record.key)
+  }
+
+  /** Hides the loaded records whose dependencies are missing. */
+  finishLoading(): void {
+    const keys = [...(this.#unchecked ?? [])]
+    this.#unchecked = undefined
+    for (const key of keys) {
+      const stored = this.#records.read(key)
+      if (stored !== undefined) this.#hidden.set(key, { shown: undefined, stored, missing: undefined })
     }
-    this.#recheck(dependentKeys)
+    this.#recheck(keys)
   }
 
   /** Returns the record that sessions see for a key. */
@@ -106,21 +125,28 @@ export class CausalView {
     )
   }
 
-  /** Returns whether a dependency is older than `causalMs` and no longer enforced. */
+  /** Returns whether a dependency is not enforced, because it is older than `causalMs` or came from a wrong clock. */
   isExpired({ stamp }: Pick<CausalDependency, 'stamp'>): boolean {
-    return stamp.wallMs < this.#options.wallMs() - this.#options.causalMs
+    const { wallMs, causalMs, maxClockSkewMs } = this.#options
+    const ageMs = wallMs() - stamp.wallMs
+    return ageMs > causalMs || -ageMs > maxClockSkewMs
   }
 
   /** Updates the view. Must be called before the changes are stored. */
   onChanges(changes: readonly Change[]): void {
     const isPlain = ({ after }: Change): boolean => after === undefined || !hasDependencies(after)
     if (this.#hidden.size === 0 && changes.every(isPlain)) return
+    if (!this.isLoaded) {
+      for (const { after } of changes) if (after !== undefined) this.load(after)
+      return
+    }
     for (const change of changes) this.#hide(change)
     this.#recheck(changes.map(({ key }) => key))
   }
 
   /** Reveals the records whose missing dependencies have expired. */
   onTime(): void {
+    if (this.#hidden.size === 0) return
     const late = [...this.#hidden.values()].flatMap(({ missing }) => (missing && this.has(missing) ? missing.key : []))
     if (late.length > 0) this.#recheck(late)
   }

@@ -29,7 +29,9 @@ export interface Divergence extends StoreComparison {
 
 /** The result of an explicitly requested comparison. */
 export interface ReplicaDifference extends StoreComparison {
-  /** The keys that differed, sorted. At most 10,000 are listed. */
+  /** False if this node has rejected one of the peer's records. */
+  readonly isComplete: boolean
+  /** The keys that differed, sorted, if they were requested. At most 10,000 are listed. */
   readonly keys: readonly KeyDifference[]
 }
 

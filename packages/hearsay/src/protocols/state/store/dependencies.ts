@@ -40,7 +40,7 @@ export function writeDependencies(dependencies: readonly CausalDependency[], out
   for (const { key, stamp, untilMs, isExact } of dependencies) {
     out.text(key)
     writeTimestamp(stamp, out)
-    const lifetimeMs = untilMs === Number.POSITIVE_INFINITY ? 0 : untilMs - stamp.wallMs
+    const lifetimeMs = untilMs === Number.POSITIVE_INFINITY ? 0 : Math.max(1, untilMs - stamp.wallMs)
     out.integer(2 * lifetimeMs + Number(isExact))
   }
 }

@@ -6,6 +6,8 @@ export interface StoreEntry {
   readonly values: readonly Uint8Array[]
   /** The timestamp of the newest value. */
   readonly stamp: HybridTimestamp
+  /** When the newest value expires, in milliseconds since the Unix epoch, or Infinity. */
+  readonly untilMs: number
   /** The causal context of this read. Pass it to a write to replace exactly these values. */
   readonly seen: readonly HybridTimestamp[]
 }
@@ -13,12 +15,12 @@ export interface StoreEntry {
 /** Options for writing one key. */
 export interface WriteOptions {
   /** Time to live in milliseconds. By default, the value does not expire. */
-  readonly ttlMs?: number
+  readonly ttlMs?: number | undefined
   /**
    * The `seen` of an earlier read. If the key keeps concurrent values, only those are replaced. Default: all local
    * values.
    */
-  readonly seen?: readonly HybridTimestamp[]
+  readonly seen?: readonly HybridTimestamp[] | undefined
 }
 
 /** One write in a batch. */
@@ -28,11 +30,20 @@ export interface StoreWrite extends WriteOptions {
   readonly value: Uint8Array | undefined
 }
 
-/** A local or remote change to one key. */
-export interface StoreChange {
-  readonly key: string
-  /** Undefined if the key was deleted or has expired. */
-  readonly entry: StoreEntry | undefined
-  /** Pass this to `StoreReplica.watch` to resume after this change. */
-  readonly version: number
+/** The notifications that the caller of a write wants. */
+export interface WriteCallbacks {
+  /** Called when the write would survive a crash of this node, possibly synchronously. */
+  readonly onDurable?: (() => void) | undefined
+  /** Makes the write wait for peers to store it. */
+  readonly replication?: Replication | undefined
+}
+
+/** A wait for peers to durably store a write, or a newer version of its keys. */
+export interface Replication {
+  /** The number of peers. */
+  readonly others: number
+  /** Called when the wait starts, which is when the write is durable locally, with a function that cancels it. */
+  readonly onWaiting: (cancel: () => void) => void
+  /** Called at most once. */
+  readonly onReplicated: () => void
 }

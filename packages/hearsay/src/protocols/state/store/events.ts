@@ -12,14 +12,19 @@ export interface StoreRejectedEvent extends LayerEvent {
   readonly reason: string
 }
 
-/**
- * Emitted when this node was out of sync for longer than tombstones are kept. The listed keys predate the outage and
- * are missing on the peer, so they were dropped. Writes made since then are kept.
- */
-export interface StoreResyncedEvent extends LayerEvent {
-  readonly type: 'store-resynced'
+/** Emitted when records are moved to the quarantine, because they may have been deleted while this node was away. */
+export interface StoreQuarantinedEvent extends LayerEvent {
+  readonly type: 'store-quarantined'
   readonly keys: readonly string[]
 }
 
+/** Emitted when a peer's clock differs from this node's by more than `maxClockSkewMs`. */
+export interface StoreClockSkewEvent extends LayerEvent {
+  readonly type: 'store-clock-skew'
+  readonly peer: PeerId
+  /** Positive if the peer's clock is ahead. */
+  readonly skewMs: number
+}
+
 /** Any event that a store replica emits. */
-export type StoreEvent = StoreRejectedEvent | StoreResyncedEvent
+export type StoreEvent = StoreRejectedEvent | StoreQuarantinedEvent | StoreClockSkewEvent

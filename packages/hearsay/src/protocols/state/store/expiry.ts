@@ -1,29 +1,30 @@
-import { encodeRecord, type EncodedRecord, type StoreRecord } from './record.ts'
+import { lastExpiry } from './merge.ts'
+import { encodeRecord, type EncodedRecord, hasValue, latestStamp, type StoreRecord } from './record.ts'
 
-/** Returns the time at which a record's last version expires, or Infinity. */
-export function expiryTime({ versions }: Pick<StoreRecord, 'versions'>): number {
-  return Math.max(...versions.map(({ untilMs }) => untilMs))
-}
-
-/** Returns whether any version still has a value. */
-export function hasValue({ versions }: Pick<StoreRecord, 'versions'>): boolean {
-  return versions.some(({ value }) => value !== undefined)
-}
-
-/** Returns the tombstone of an expired record. It keeps the timestamps, so that older writes still lose against it. */
-export function toTombstone(record: StoreRecord): EncodedRecord {
-  return encodeRecord({ ...record, versions: record.versions.map((version) => ({ ...version, value: undefined })) })
+/** Returns when a record changes by itself: when its next value expires, or when it is purged if it is a tombstone. */
+export function deadlineOf(record: StoreRecord, tombstoneMs: number): number {
+  if (!hasValue(record)) return purgeTime(record, tombstoneMs)
+  let first = Number.POSITIVE_INFINITY
+  for (const { value, untilMs } of record.versions) if (value !== undefined && untilMs < first) first = untilMs
+  return first
 }
 
 /**
- * Reactivates a dormant tombstone for one to two times `lifetimeMs`. The new expiry is derived from the old one, so
- * nodes that reactivate it at about the same time produce the same record.
+ * Returns when a record without values is no longer needed: when everything that it has replaced would have expired
+ * anyway, and at the latest `tombstoneMs` after its last write.
  */
-export function reactivate(record: StoreRecord, nowMs: number, lifetimeMs: number): EncodedRecord {
-  const end = expiryTime(record)
-  const untilMs = end + lifetimeMs * (Math.floor((nowMs - end) / lifetimeMs) + 2)
-  return encodeRecord({
-    ...record,
-    versions: record.versions.map((version) => ({ ...version, untilMs, value: undefined })),
-  })
+export function purgeTime(record: StoreRecord, tombstoneMs: number): number {
+  return Math.min(neededUntil(record), latestStamp(record).wallMs + tombstoneMs)
+}
+
+/** Returns a record without the values that have expired, or the record itself if there are none. */
+export function withoutExpired(record: EncodedRecord, nowMs: number): EncodedRecord {
+  if (!record.versions.some(({ value, untilMs }) => value !== undefined && untilMs <= nowMs)) return record
+  const versions = record.versions.map((one) => (one.untilMs <= nowMs ? { ...one, value: undefined } : one))
+  return encodeRecord({ ...record, versions })
+}
+
+/** Returns the time after which no version of a record, present or replaced, has any effect. */
+export function neededUntil({ versions, replacedUntilMs }: StoreRecord): number {
+  return Math.max(replacedUntilMs, lastExpiry(versions))
 }

@@ -1,41 +1,47 @@
+import { sameBytes } from '../../../base/bytes.ts'
 import { compareTimestamps, type HybridTimestamp } from '../clocks/timestamp.ts'
-import { compareValues } from '../encoding/plain-value.ts'
-import { areEqual } from '../reconcile/words.ts'
-import { hasDependencies, encodeRecord, type EncodedRecord, type StoreRecord } from './record.ts'
+import { encodeRecord, type EncodedRecord, hasDependencies, type StoreRecord } from './record.ts'
 import { compareVersions, covers, latestByClock, type Version } from './version.ts'
-
-/** Which of several concurrent writes a record retains. */
-export type VersionRetention = 'latest' | 'all'
 
 /**
  * Merges two records of the same key. The result is independent of merge order, so nodes that have received the same
  * writes store the same bytes.
  * @returns One of the arguments itself if it already includes the other.
  */
-export function mergeRecords(ours: EncodedRecord, theirs: EncodedRecord, retention: VersionRetention): EncodedRecord {
-  if (areEqual(ours.id, theirs.id)) return ours
-  const isPlain = retention === 'latest' && !hasDependencies(ours) && !hasDependencies(theirs)
-  if (isPlain) return compareRecords(ours, theirs) >= 0 ? ours : theirs
+export function mergeRecords(ours: EncodedRecord, theirs: EncodedRecord): EncodedRecord {
+  if (ours.id === theirs.id && sameBytes(ours.bytes, theirs.bytes)) return ours
+  const sources = [ours, theirs]
+  const keepsAll = ours.keepsAll || theirs.keepsAll
+  if (!keepsAll && !hasDependencies(ours) && !hasDependencies(theirs)) {
+    const winner = compareVersions(ours.versions[0] as Version, theirs.versions[0] as Version) >= 0 ? ours : theirs
+    const replacedUntilMs = replacedUntil(winner.versions, sources)
+    return replacedUntilMs === winner.replacedUntilMs ? winner : encodeRecord({ ...winner, replacedUntilMs })
+  }
   const versions = distinct([...survivingVersions(ours, theirs), ...survivingVersions(theirs, ours)])
-  const joined = encodeRecord(recordOf(ours.key, versions, [ours, theirs], retention))
-  return [ours, theirs].find(({ id }) => areEqual(id, joined.id)) ?? joined
+  if (versions.length === 0) return ours.id > theirs.id ? ours : theirs // only forged contexts cover each other
+  const joined = encodeRecord(recordOf(ours.key, versions, sources, keepsAll))
+  return sources.find(({ id, bytes }) => id === joined.id && sameBytes(bytes, joined.bytes)) ?? joined
 }
 
 /**
  * Returns a record with one more write.
  * @param latest - The new version, which must be later than all existing ones.
+ * @param keepsAll - Whether the key's conflict policy keeps concurrent values. A record that has done so continues to.
  * @param seen - The writes that it replaces. Default: all existing ones.
  */
 export function applyWrite(
   before: StoreRecord | undefined,
   key: string,
   latest: Version,
-  retention: VersionRetention,
+  keepsAll: boolean,
   seen: readonly HybridTimestamp[] = before?.seen ?? [],
 ): StoreRecord {
-  if (before === undefined) return { key, versions: [latest], seen: [latest.stamp] }
+  const versions = [latest]
+  if (before === undefined) return { key, versions, seen: [latest.stamp], keepsAll, replacedUntilMs: 0 }
+  if (!keepsAll && !before.keepsAll && !hasDependencies(before))
+    return { key, versions, seen: [latest.stamp], keepsAll, replacedUntilMs: replacedUntil(versions, [before]) }
   const others = before.versions.filter(({ stamp }) => !covers(seen, stamp))
-  return recordOf(key, [latest, ...others], [before], retention)
+  return recordOf(key, [latest, ...others], [before], keepsAll || before.keepsAll)
 }
 
 /** Returns the versions that a write with the causal context `seen` replaces. Default: all of them. */
@@ -48,11 +54,26 @@ function recordOf(
   key: string,
   versions: readonly Version[],
   sources: readonly StoreRecord[],
-  retention: VersionRetention,
+  keepsAll: boolean,
 ): StoreRecord {
-  const kept = retention === 'all' ? versions : withStubs(versions)
-  const known = sources.flatMap((source) => (retention === 'all' ? source.seen : retainedContext(source)))
-  return { key, versions: kept, seen: latestByClock([...kept.map(({ stamp }) => stamp), ...known]) }
+  const kept = keepsAll ? versions : withStubs(versions)
+  const known = sources.flatMap((source) => (keepsAll ? source.seen : retainedContext(source)))
+  const seen = latestByClock([...kept.map(({ stamp }) => stamp), ...known])
+  return { key, versions: kept, seen, keepsAll, replacedUntilMs: replacedUntil(kept, sources) }
+}
+
+/** Computes {@link StoreRecord.replacedUntilMs} for the versions that remain of some records. */
+function replacedUntil(kept: readonly Version[], sources: readonly StoreRecord[]): number {
+  let untilMs = 0
+  for (const source of sources) untilMs = Math.max(untilMs, source.replacedUntilMs, lastExpiry(source.versions))
+  return untilMs > lastExpiry(kept) ? untilMs : 0
+}
+
+/** Returns the time at which the last of some versions expires. */
+export function lastExpiry(versions: readonly Version[]): number {
+  let last = 0
+  for (const { untilMs } of versions) last = Math.max(last, untilMs)
+  return last
 }
 
 /**
@@ -74,13 +95,6 @@ function retainedContext({ versions, seen }: StoreRecord): HybridTimestamp[] {
   return seen.filter((stamp) => !isPlain(stamp))
 }
 
-/**
- * Breaks ties between equal latest versions by record id. Ties occur if a node uses, or once used, the policy `all`.
- */
-function compareRecords(a: EncodedRecord, b: EncodedRecord): number {
-  return compareVersions(a.versions[0] as Version, b.versions[0] as Version) || compareValues(a.id, b.id)
-}
-
 /** Returns the versions of `record` that `other` has not replaced. */
 function survivingVersions(record: EncodedRecord, other: EncodedRecord): Version[] {
   const isPresent = ({ stamp }: Version): boolean =>
@@ -88,7 +102,7 @@ function survivingVersions(record: EncodedRecord, other: EncodedRecord): Version
   return record.versions.filter((version) => isPresent(version) || !covers(other.seen, version.stamp))
 }
 
-/** Sorts versions newest first and removes duplicates, which may differ in their expiry time. */
+/** Sorts versions newest first and removes duplicates, of which one may have lost its expired value. */
 function distinct(versions: readonly Version[]): Version[] {
   const sorted = [...versions].sort((a, b) => compareVersions(b, a))
   return sorted.filter(({ stamp }, i) => i === 0 || compareTimestamps((sorted[i - 1] as Version).stamp, stamp) !== 0)

@@ -1,74 +1,115 @@
 import type { Message } from '../../../core/message.ts'
+import type { EncodedHistory } from './deletion-history.ts'
+import type { KeyRange } from './keys.ts'
+import type { Fingerprint } from './range-index.ts'
 
 /** The tags of the store replica messages. */
 export const STORE_TAGS = {
-  writeAck: 0,
-  updates: 1,
-  request: 2,
-  response: 3,
-  want: 4,
-  batch: 5,
+  push: 0,
+  pushAck: 1,
+  summarize: 2,
+  summary: 3,
+  fetch: 4,
+  page: 5,
+  pull: 6,
+  pulled: 7,
+  obsolete: 8,
+  unavailable: 9,
 } as const
 
-/** Pushes records that are new to the sender. */
-export interface RecordPush extends Message {
-  readonly tag: typeof STORE_TAGS.updates
-  /** A random id if the sender requests an acknowledgment, otherwise 0. */
+/** The limits on the lists in one message. */
+export const MAX_ITEMS = { ranges: 256, ids: 8192, records: 8192 } as const
+
+/** What the receiver of a push does with the records, besides storing them. */
+export const FORWARDING = {
+  /** Nothing: the sender has sent them to all peers in the region. */
+  none: 0,
+  /** Forwards the new ones to a few random peers in its region. */
+  gossip: 1,
+  /** Distributes them in its region, of which it is the only recipient. */
+  region: 2,
+} as const
+
+/** A request, or the response that repeats its id. */
+interface Exchange extends Message {
   readonly requestId: number
-  /** Whether the writer is pushing to all peers directly, in which case receivers do not forward the records. */
-  readonly isDirect: boolean
+}
+
+/** Pushes records that are new to the sender. `requestId` is 0 unless the sender wants an acknowledgment. */
+export interface RecordPush extends Exchange {
+  readonly tag: typeof STORE_TAGS.push
+  /** One of {@link FORWARDING}. */
+  readonly forwarding: number
   readonly records: readonly Uint8Array[]
 }
 
-/** Acknowledges that the records of a push are durable. */
-export interface PushAck extends Message {
-  readonly tag: typeof STORE_TAGS.writeAck
-  /** The id of the push. */
-  readonly requestId: number
+/** Responds to a push once it is durable, or to a {@link PullRequest} once the comparison is over. */
+export interface Confirmation extends Exchange {
+  readonly tag: typeof STORE_TAGS.pushAck | typeof STORE_TAGS.pulled
+  /** Whether the sender now holds all the records, and is not about to leave. */
+  readonly isStored: boolean
 }
 
-/** A request or response in an anti-entropy exchange. */
-interface ExchangeMessage extends Message {
-  /** A random 32-bit request id, echoed in the response. */
-  readonly requestId: number
+/** Requests the fingerprints of ascending, disjoint ranges. */
+export interface SummaryRequest extends Exchange {
+  readonly tag: typeof STORE_TAGS.summarize
+  readonly ranges: readonly KeyRange[]
+  readonly wantsHistory: boolean
 }
 
-/** The fields common to reconciliation requests and responses. */
-interface ReconcileMessage extends ExchangeMessage {
-  /** The time of the sender's last recorded sync, in milliseconds since the Unix epoch, or 0 if it has never synced. */
-  readonly syncedUntilMs: number
-  /** A message of the set reconciliation protocol. */
-  readonly body: Uint8Array
+/** The response to a {@link SummaryRequest}. */
+export interface Summary extends Exchange {
+  readonly tag: typeof STORE_TAGS.summary
+  readonly fingerprints: readonly Fingerprint[]
+  /** The sender's deletion history and wall-clock time, if they were requested. */
+  readonly history?: (EncodedHistory & { readonly wallMs: number }) | undefined
 }
 
-/** One request of a set reconciliation. */
-export interface ReconcileRequest extends ReconcileMessage {
-  readonly tag: typeof STORE_TAGS.request
-  /** The id of the reconciliation secret. See `responder-cache.ts`. */
-  readonly secret: number
+/** A range, with the ids of the records that the requester has in it. */
+export interface FetchRange extends KeyRange {
+  readonly ids: readonly number[]
 }
 
-/** The response to a {@link ReconcileRequest}. */
-export interface ReconcileResponse extends ReconcileMessage {
-  readonly tag: typeof STORE_TAGS.response
+/** Requests the records in ascending, disjoint ranges, except those with the listed ids. */
+export interface FetchRequest extends Exchange {
+  readonly tag: typeof STORE_TAGS.fetch
+  readonly ranges: readonly FetchRange[]
 }
 
-/** Requests records by id. */
-export interface FetchRequest extends ExchangeMessage {
-  readonly tag: typeof STORE_TAGS.want
-  /** Record ids of 32 bytes each. */
-  readonly ids: readonly Uint8Array[]
-}
-
-/** One batch of the response to a {@link FetchRequest}. */
-export interface RecordBatch extends ExchangeMessage {
-  readonly tag: typeof STORE_TAGS.batch
+/** The response to a {@link FetchRequest}. */
+export interface RecordPage extends Exchange {
+  readonly tag: typeof STORE_TAGS.page
   readonly records: readonly Uint8Array[]
-  /** The index of this batch, starting at 0. Large batches may arrive out of order. */
-  readonly number: number
-  /** Whether this is the last batch of the response. */
-  readonly isLast: boolean
+  /** The listed ids that the sender did not find. It has not looked for those from `endKey` on. */
+  readonly missingIds: readonly number[]
+  /** The first key that did not fit in the page. Empty if the page covers all requested ranges. */
+  readonly endKey: string
+}
+
+/** Asks the receiver to compare with the sender now, and to confirm when it has all of the sender's records. */
+export interface PullRequest extends Exchange {
+  readonly tag: typeof STORE_TAGS.pull
+}
+
+/** Rejects records that may have been deleted long ago. The receiver moves them to its quarantine. */
+export interface ObsoleteNotice extends Message {
+  readonly tag: typeof STORE_TAGS.obsolete
+  readonly keys: readonly { readonly key: string; readonly id: number }[]
+}
+
+/** Refuses a request, because the sender is still indexing its records. */
+export interface Unavailable extends Exchange {
+  readonly tag: typeof STORE_TAGS.unavailable
 }
 
 /** Any message that a store replica sends. */
-export type StoreMessage = RecordPush | PushAck | ReconcileRequest | ReconcileResponse | FetchRequest | RecordBatch
+export type StoreMessage =
+  | RecordPush
+  | Confirmation
+  | SummaryRequest
+  | Summary
+  | FetchRequest
+  | RecordPage
+  | PullRequest
+  | ObsoleteNotice
+  | Unavailable

@@ -1,5 +1,4 @@
 import { PrefixMap } from './prefix-map.ts'
-import type { VersionRetention } from './merge.ts'
 
 /**
  * Merges concurrent values into one. The values arrive newest first, in the same order on every node.
@@ -24,8 +23,9 @@ export class ConflictPolicies {
     this.#byPrefix = new PrefixMap(byPrefix)
   }
 
-  retentionOf(key: string): VersionRetention {
-    return this.#of(key) === 'last-writer' ? 'latest' : 'all'
+  /** Returns whether reads of a key show all concurrent values, or a merge of them. */
+  keepsAll(key: string): boolean {
+    return !this.#byPrefix.isEmpty && this.#of(key) !== 'last-writer'
   }
 
   /** Applies the key's merge function, if it has one, to a non-empty list of concurrent values. */

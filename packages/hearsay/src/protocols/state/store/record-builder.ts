@@ -1,16 +1,16 @@
 import { compareTimestamps, type HybridTimestamp } from '../clocks/timestamp.ts'
-import type { HybridClock } from '../clocks/hybrid-clock.ts'
 import type { CausalView } from './causal-view.ts'
 import { type CausalDependency, MAX_DEPENDENCIES } from './dependencies.ts'
 import type { StoreWrite } from './entry.ts'
-import { isKey, MAX_KEY_BYTES, MAX_VERSIONS } from './record-validator.ts'
+import { isKey, MAX_KEY_BYTES } from './keys.ts'
 import { mergeRecords, replacedIn, applyWrite } from './merge.ts'
-import type { StoreOptions } from './options.ts'
+import { MAX_RECORD_BYTES, type StoreOptions } from './options.ts'
 import type { ConflictPolicies } from './policies.ts'
-import { hasDependencies, encodeRecord, type EncodedRecord } from './record.ts'
+import { encodeRecord, type EncodedRecord, hasDependencies, hasValue, latestStamp, MAX_VERSIONS } from './record.ts'
 import type { Change, RecordTable } from './record-table.ts'
 import { StoreError } from './store-error.ts'
 import type { Version } from './version.ts'
+import { WriteClock } from './write-clock.ts'
 
 /** The dependencies of a {@link RecordBuilder}. */
 export interface RecordBuilderHost {
@@ -18,10 +18,8 @@ export interface RecordBuilderHost {
   readonly view: CausalView
   readonly policies: ConflictPolicies
   readonly options: StoreOptions
-  /** The clock for plain writes, which observe everything stored. */
-  readonly clock: HybridClock
-  /** Creates the separate clock for session writes. */
-  readonly newClock: () => HybridClock
+  readonly wallMs: () => number
+  readonly random: () => number
 }
 
 /** A change made through a session. */
@@ -32,27 +30,32 @@ export interface SessionChange extends Change {
 /** Validates local writes and turns them into records. */
 export class RecordBuilder {
   readonly #host: RecordBuilderHost
+  readonly #clock: WriteClock
   /**
    * Session writes observe only the visible records, not everything stored. They need their own clock, because a write
    * is assumed to have observed all earlier writes of the same clock.
    */
-  #sessionClock: HybridClock | undefined
+  readonly #sessionClock: WriteClock
 
   constructor(host: RecordBuilderHost) {
+    const { wallMs, options, random } = host
     this.#host = host
+    this.#clock = new WriteClock(wallMs, options.maxClockSkewMs, random)
+    this.#sessionClock = new WriteClock(wallMs, options.maxClockSkewMs, random)
   }
 
   /** Builds the changes for plain writes. @throws {StoreError | RangeError} If a write is invalid. */
   buildChanges(writes: readonly StoreWrite[]): Change[] {
     for (const one of writes) this.#check(one)
-    const changes: Change[] = []
-    const latest = new Map<string, EncodedRecord>()
+    const byKey = new Map<string, Change>()
     for (const one of writes) {
-      const before = latest.get(one.key) ?? this.#host.records.read(one.key)
-      const after = this.#buildRecord(before, one, this.#host.clock.next(before?.versions[0]?.stamp))
-      latest.set(one.key, after)
-      changes.push({ key: one.key, before, after })
+      const { key } = one
+      const earlier = byKey.get(key)
+      const current = earlier?.after ?? this.#host.records.read(key)
+      const after = this.#buildRecord(current, one, this.#clock.next(current && latestStamp(current)))
+      byKey.set(key, { key, before: earlier === undefined ? current : earlier.before, after })
     }
+    const changes = [...byKey.values()]
     this.#checkCapacity(changes)
     return changes
   }
@@ -83,14 +86,14 @@ export class RecordBuilder {
   #lastOf(writes: readonly StoreWrite[], stamps: readonly HybridTimestamp[]): readonly CausalDependency[] {
     const [last, stamp] = [writes.at(-1), stamps.at(-1)]
     if (last === undefined || stamp === undefined) return []
-    const version = { stamp, untilMs: this.#expiryTime(last, stamp), value: last.value }
+    const version = { stamp, untilMs: this.#expiryTime(last), value: last.value }
     return this.#host.view.dependenciesOn(last.key, version, true)
   }
 
   /** Merges in the key's hidden record, which the session did not see and must not overwrite. */
   #withHidden(shown: EncodedRecord): EncodedRecord {
     const stored = this.#host.view.hiddenRecord(shown.key)
-    return stored === undefined ? shown : mergeRecords(stored, shown, this.#host.policies.retentionOf(shown.key))
+    return stored === undefined ? shown : mergeRecords(stored, shown)
   }
 
   /** Returns timestamps later than all dependencies, so that the timestamp order respects causality. */
@@ -100,37 +103,38 @@ export class RecordBuilder {
     count: number,
   ): HybridTimestamp[] {
     const known = [...seen.map(({ stamp }) => stamp), ...records.flatMap((record) => record?.versions[0]?.stamp ?? [])]
-    const latest = known.reduce<HybridTimestamp | undefined>(
+    let latest = known.reduce<HybridTimestamp | undefined>(
       (a, b) => (a && compareTimestamps(a, b) > 0 ? a : b),
       undefined,
     )
-    const clock = (this.#sessionClock ??= this.#host.newClock())
-    return Array.from({ length: count }, (_, i) => clock.next(i === 0 ? latest : undefined))
+    return Array.from({ length: count }, () => (latest = this.#sessionClock.next(latest)))
   }
 
   #check({ key, value, ttlMs = 1 }: StoreWrite): void {
     if (!isKey(key))
       throw new StoreError(
         'ERR_BAD_KEY',
-        `a key must be a well-formed string of 1 to ${MAX_KEY_BYTES} bytes, not ${key}`,
+        `a key must be a well-formed string of 1 to ${MAX_KEY_BYTES} bytes that does not start with U+0000, not ${JSON.stringify(key.slice(0, 100))}`,
       )
     const maxBytes = this.#host.options.maxValueBytes
     if (value !== undefined && value.length > maxBytes)
       throw new StoreError(
         'ERR_TOO_LARGE',
-        `${key}: the value has ${value.length} bytes, but at most ${maxBytes} are allowed`,
+        `${key}: the value has ${value.length} bytes, but at most ${maxBytes} are allowed (maxValueBytes)`,
       )
     if (!(ttlMs > 0)) throw new RangeError(`${key}: ttlMs is ${ttlMs}, but must be positive`)
   }
 
   #checkCapacity(changes: readonly Change[]): void {
     const { records, options } = this.#host
-    const more = changes.filter(({ before }) => before === undefined).length
-    if (more > 0 && records.size + more > options.maxRecords)
-      throw new StoreError(
-        'ERR_STORE_FULL',
-        `the store has ${records.size} records: adding ${more} would exceed maxRecords`,
-      )
+    let more = 0
+    for (const { before, after } of changes)
+      more += Number(after !== undefined && hasValue(after)) - Number(before !== undefined && hasValue(before))
+    if (more <= 0 || records.totals.live + more <= options.maxKeys) return
+    throw new StoreError(
+      'ERR_STORE_FULL',
+      `the store has ${records.totals.live} keys: adding ${more} would exceed maxKeys (${options.maxKeys})`,
+    )
   }
 
   #buildRecord(
@@ -140,19 +144,22 @@ export class RecordBuilder {
     dependencies?: readonly CausalDependency[],
   ): EncodedRecord {
     const { key, value, seen } = one
-    const version = { stamp, untilMs: this.#expiryTime(one, stamp), value }
     const isPlain = dependencies === undefined && (before === undefined || !hasDependencies(before))
-    const latest = isPlain ? version : { ...version, dependencies: this.#allDependencies(before, one, dependencies) }
-    const record = applyWrite(before, key, latest, this.#host.policies.retentionOf(key), seen)
-    if (record.versions.length <= MAX_VERSIONS) return encodeRecord(record)
+    const all = isPlain ? undefined : this.#allDependencies(before, one, dependencies)
+    const latest = { stamp, untilMs: this.#expiryTime(one), value, dependencies: all }
+    const keepsAll = this.#host.policies.keepsAll(key)
+    const record = applyWrite(before, key, latest, keepsAll, keepsAll || !before?.keepsAll ? seen : undefined)
+    const encoded = record.versions.length <= MAX_VERSIONS ? encodeRecord(record) : undefined
+    if (encoded !== undefined && encoded.bytes.length <= MAX_RECORD_BYTES) return encoded
     throw new StoreError(
       'ERR_TOO_LARGE',
-      `${key} has ${MAX_VERSIONS} concurrent values: write it without "seen" to replace them`,
+      `${key} would have more than ${MAX_VERSIONS} concurrent values, or more than ${MAX_RECORD_BYTES} bytes of them: write it without "seen" to replace them`,
     )
   }
 
-  #expiryTime({ value, ttlMs = Number.POSITIVE_INFINITY }: StoreWrite, { wallMs }: HybridTimestamp): number {
-    const end = wallMs + Math.ceil(value === undefined ? this.#host.options.tombstoneMs : ttlMs)
+  #expiryTime({ value, ttlMs }: StoreWrite): number {
+    if (value === undefined || ttlMs === undefined) return Number.POSITIVE_INFINITY
+    const end = this.#host.wallMs() + Math.ceil(ttlMs)
     return Number.isSafeInteger(end) ? end : Number.POSITIVE_INFINITY
   }
 

@@ -1,19 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { sha256 } from '../../../base/sha256.ts'
 import type { HybridTimestamp } from '../clocks/timestamp.ts'
 import { DecodeError } from '../encoding/decode-error.ts'
+import { writeChecksum } from './checksum.ts'
 import { type CausalDependency, distinctDependencies } from './dependencies.ts'
-import { mergeRecords, type VersionRetention, replacedIn, applyWrite } from './merge.ts'
-import {
-  hasDependencies,
-  peekKey,
-  peekLastWrite,
-  encodeRecord,
-  type EncodedRecord,
-  type StoreRecord,
-  decodeRecord,
-} from './record.ts'
+import { mergeRecords, replacedIn, applyWrite } from './merge.ts'
+import { hasDependencies, peekKey, encodeRecord, type EncodedRecord, type StoreRecord, decodeRecord } from './record.ts'
 
 const at = (wallMs: number, node = 1): HybridTimestamp => ({ wallMs, logical: 0, node })
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text))
@@ -25,6 +17,8 @@ const SAMPLE: StoreRecord = {
     { stamp: at(8, 1), untilMs: 500, value: undefined },
   ],
   seen: [at(8, 1), at(9, 2), at(3, 7)],
+  keepsAll: true,
+  replacedUntilMs: 0,
 }
 
 const LINKED: StoreRecord = {
@@ -55,23 +49,23 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
 )
 
 /** Returns each node's record after all steps. */
-function play(all: readonly Step[], retention: VersionRetention): EncodedRecord[] {
+function play(all: readonly Step[], keepsAll: boolean): EncodedRecord[] {
   const nodes = [0, 1, 2].map((i) =>
-    encodeRecord(applyWrite(undefined, 'k', { ...SAMPLE.versions[0]!, stamp: at(1, i) }, retention)),
+    encodeRecord(applyWrite(undefined, 'k', { ...SAMPLE.versions[0]!, stamp: at(1, i) }, keepsAll)),
   )
   for (const [i, step] of all.entries()) {
     const own = nodes[step.node] as EncodedRecord
-    if ('from' in step) nodes[step.node] = mergeRecords(own, nodes[step.from] as EncodedRecord, retention)
+    if ('from' in step) nodes[step.node] = mergeRecords(own, nodes[step.from] as EncodedRecord)
     else {
       const value = step.value === undefined ? undefined : Uint8Array.of(step.value)
-      const version = { stamp: at(i + 2, step.node), untilMs: 1000, value }
+      const version = { stamp: at(i + 2, step.node), untilMs: 1000 * (1 + (i % 3)), value }
       const dependencies = [
         ...(step.follows ? [dependencyAt(i + 1, step.node)] : []),
         ...dependenciesOf({ versions: replacedIn(own) }),
       ]
       const isPlain = !step.follows && !hasDependencies(own)
       const latest = isPlain ? version : { ...version, dependencies: distinctDependencies(dependencies) }
-      nodes[step.node] = encodeRecord(applyWrite(own, 'k', latest, retention))
+      nodes[step.node] = encodeRecord(applyWrite(own, 'k', latest, keepsAll))
     }
   }
   return nodes
@@ -91,15 +85,14 @@ describe('a record', () => {
       const encoded = encodeRecord(record)
       expect(decodeRecord(encoded.bytes)).toEqual(encoded)
       expect(peekKey(encoded.bytes)).toBe(SAMPLE.key)
-      expect(peekLastWrite(encoded.bytes)).toEqual({ key: SAMPLE.key, writtenAt: 9, isDeletion: false })
     }
   })
 
-  it('takes 26 bytes plus its key and value', () => {
-    const { bytes: all } = encodeRecord(applyWrite(undefined, 'key', SAMPLE.versions[0]!, 'latest'))
-    expect(all.length).toBe(26 + 'key'.length + 'five'.length)
+  it('takes 24 bytes plus its key and value', () => {
+    const { bytes: all } = encodeRecord(applyWrite(undefined, 'key', SAMPLE.versions[0]!, false))
+    expect(all.length).toBe(24 + 'key'.length + 'five'.length)
     const latest = { ...SAMPLE.versions[0]!, dependencies: [dependencyAt(1, 1)] }
-    expect(encodeRecord(applyWrite(undefined, 'key', latest, 'latest')).bytes.length).toBe(
+    expect(encodeRecord(applyWrite(undefined, 'key', latest, false)).bytes.length).toBe(
       all.length + 2 + 14 + 'other'.length,
     )
   })
@@ -123,42 +116,44 @@ describe('a record', () => {
       fc.property(edits, fc.nat(body.length), (changes, length) => {
         const other = body.slice(0, length)
         for (const [place, byte] of changes) if (place < length) other[place] = byte
+        const sealed = Uint8Array.of(...other, ...new Uint8Array(8))
+        writeChecksum(sealed)
         try {
-          decodeRecord(Uint8Array.of(...other, ...sha256(other).subarray(0, 8)))
+          decodeRecord(sealed)
         } catch (error) {
           expect(error).toBeInstanceOf(DecodeError)
           rejected++
         }
-        for (const key of [peekKey(other), peekLastWrite(other)?.key]) expect(typeof key).toMatch(/string|undefined/)
+        expect(typeof peekKey(other)).toMatch(/string|undefined/)
       }),
     )
     expect(rejected).toBeGreaterThan(50)
   })
 
-  it('is rejected if its timestamp is too far in the future', () => {
-    expect(() => decodeRecord(encodeRecord(SAMPLE).bytes, 8)).toThrow('a timestamp of node 2 is 1 ms later')
+  it('is rejected under another key', () => {
+    expect(() => decodeRecord(encodeRecord(SAMPLE).bytes, 'stock/apfel')).toThrow('belongs to another key')
   })
 })
 
-describe.each(['latest', 'all'] as const)('mergeRecords with retention %s', (retention) => {
+describe.each([false, true])('mergeRecords with keepsAll %s', (keepsAll) => {
   it('is associative, commutative and idempotent', () => {
     fc.assert(
       fc.property(steps, (all) => {
-        const [a, b, c] = play(all, retention) as [EncodedRecord, EncodedRecord, EncodedRecord]
-        const joined = mergeRecords(mergeRecords(a, b, retention), c, retention)
-        expect(mergeRecords(a, mergeRecords(c, b, retention), retention).bytes).toEqual(joined.bytes)
-        expect(mergeRecords(joined, b, retention)).toBe(joined)
+        const [a, b, c] = play(all, keepsAll) as [EncodedRecord, EncodedRecord, EncodedRecord]
+        const joined = mergeRecords(mergeRecords(a, b), c)
+        expect(mergeRecords(a, mergeRecords(c, b)).bytes).toEqual(joined.bytes)
+        expect(mergeRecords(joined, b)).toBe(joined)
         expect(decodeRecord(joined.bytes)).toEqual(joined)
       }),
     )
   })
 })
 
-describe.each(['latest', 'all'] as const)('dependencies with retention %s', (retention) => {
+describe.each([false, true])('dependencies with keepsAll %s', (keepsAll) => {
   it('survive any sequence of overwrites and merges', () => {
     fc.assert(
       fc.property(steps, (all) => {
-        const joined = play(all, retention).reduce((a, b) => mergeRecords(a, b, retention))
+        const joined = play(all, keepsAll).reduce((a, b) => mergeRecords(a, b))
         const known = dependenciesOf(joined).map(({ stamp }) => stamp)
         for (const [i, step] of all.entries()) {
           if ('from' in step || !step.follows) continue
@@ -170,26 +165,33 @@ describe.each(['latest', 'all'] as const)('dependencies with retention %s', (ret
 })
 
 describe('concurrent writes', () => {
-  const first = encodeRecord(applyWrite(undefined, 'k', { stamp: at(1), untilMs: 99, value: bytes('a') }, 'all'))
-  const left = encodeRecord(applyWrite(first, 'k', { stamp: at(2, 1), untilMs: 99, value: bytes('b') }, 'all'))
-  const right = encodeRecord(applyWrite(first, 'k', { stamp: at(3, 2), untilMs: 99, value: bytes('c') }, 'all'))
+  const first = encodeRecord(applyWrite(undefined, 'k', { stamp: at(1), untilMs: 99, value: bytes('a') }, true))
+  const left = encodeRecord(applyWrite(first, 'k', { stamp: at(2, 1), untilMs: 99, value: bytes('b') }, true))
+  const right = encodeRecord(applyWrite(first, 'k', { stamp: at(3, 2), untilMs: 99, value: bytes('c') }, true))
+  const plain = (wallMs: number, text: string): EncodedRecord =>
+    encodeRecord(applyWrite(undefined, 'k', { stamp: at(wallMs, wallMs), untilMs: 99, value: bytes(text) }, false))
   const valuesOf = ({ versions }: StoreRecord): (string | undefined)[] =>
     versions.map(({ value }) => value && Buffer.from(value).toString())
 
   it('are all kept until a write that has seen them replaces them', () => {
-    const both = mergeRecords(left, right, 'all')
+    const both = mergeRecords(left, right)
     expect(valuesOf(both)).toEqual(['c', 'b'])
-    const next = applyWrite(both, 'k', { stamp: at(4, 3), untilMs: 99, value: bytes('d') }, 'all')
-    expect(valuesOf(mergeRecords(encodeRecord(next), left, 'all'))).toEqual(['d'])
+    const next = applyWrite(both, 'k', { stamp: at(4, 3), untilMs: 99, value: bytes('d') }, true)
+    expect(valuesOf(mergeRecords(encodeRecord(next), left))).toEqual(['d'])
   })
 
   it('survive a write whose causal context does not include them', () => {
-    const both = mergeRecords(left, right, 'all')
-    const next = applyWrite(both, 'k', { stamp: at(4, 3), untilMs: 99, value: bytes('d') }, 'all', left.seen)
+    const both = mergeRecords(left, right)
+    const next = applyWrite(both, 'k', { stamp: at(4, 3), untilMs: 99, value: bytes('d') }, true, left.seen)
     expect(valuesOf(next)).toEqual(['d', 'c'])
   })
 
   it('lose to the latest under last-writer-wins', () => {
-    expect(valuesOf(mergeRecords(left, right, 'latest'))).toEqual(['c'])
+    expect(valuesOf(mergeRecords(plain(2, 'b'), plain(3, 'c')))).toEqual(['c'])
+  })
+
+  it('are kept if either writer keeps them, so that replicas with different policies converge', () => {
+    const [one, other] = [mergeRecords(left, plain(3, 'c')), mergeRecords(plain(3, 'c'), left)]
+    expect([valuesOf(one), one.bytes]).toEqual([['c', 'b'], other.bytes])
   })
 })

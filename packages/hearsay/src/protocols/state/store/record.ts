@@ -1,11 +1,17 @@
-import { sha256 } from '../../../base/sha256.ts'
-import { compareTimestamps, readTimestamp, type HybridTimestamp, writeTimestamp } from '../clocks/timestamp.ts'
+import { decodeUtf8, utf8Length, writeUtf8 } from '../../../base/utf8.ts'
+import { VarintReader, varintLength, writeVarint } from '../../../base/varint.ts'
+import {
+  compareTimestamps,
+  type HybridTimestamp,
+  putTimestamp,
+  TIMESTAMP_BYTES,
+  timestampAt,
+} from '../clocks/timestamp.ts'
 import { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
 import { DecodeError } from '../encoding/decode-error.ts'
-import { areEqual } from '../reconcile/words.ts'
-import { readDependencies, writeDependencies } from './dependencies.ts'
-import type { LastWrite } from './comparison.ts'
+import { CHECKSUM_BYTES, checksumOf, verifyChecksum, writeChecksum } from './checksum.ts'
+import { type CausalDependency, readDependencies, writeDependencies } from './dependencies.ts'
 import { compareVersions, latestByClock, type Version } from './version.ts'
 
 /** The replicated state of one key. */
@@ -15,145 +21,212 @@ export interface StoreRecord {
   readonly versions: readonly Version[]
   /** The causal context: the latest observed write of each clock, including replaced writes, sorted by clock id. */
   readonly seen: readonly HybridTimestamp[]
+  /** Whether merging keeps all concurrent versions. The writer decides, so that all replicas merge alike. */
+  readonly keepsAll: boolean
+  /**
+   * When the last replaced version would have expired, if that is after all of `versions`, and otherwise 0. Until then,
+   * the record must remain as a tombstone, because another replica may still hold that version.
+   */
+  readonly replacedUntilMs: number
 }
 
-/** A record together with its encoding and id. */
+/** A record together with its encoding and id. The values of its versions are views of `bytes`. */
 export interface EncodedRecord extends StoreRecord {
   /** The stored and transmitted form, which ends with a checksum. */
   readonly bytes: Uint8Array
-  /** The SHA-256 of the encoding without the checksum. Equal records have equal ids on every node. */
-  readonly id: Uint8Array
+  /** A 52-bit hash of `bytes`. Equal records have equal ids on every node. */
+  readonly id: number
 }
 
-/** The first byte of an encoded record. Any change to the encoding needs a new format number. */
-const FORMAT = { plain: 1, dependentKeys: 2 } as const
-/** The checksum is a prefix of the id. Eight bytes miss one corruption in 10^19. */
-const CHECKSUM_BYTES = 8
+/** The maximum number of concurrent versions of a key. Merging takes quadratic time. */
+export const MAX_VERSIONS = 4096
+
+/** The high four bits of the first byte. Any change to the encoding needs a new format number. */
+const FORMAT = 2
+/** The low four bits of the first byte. */
+const FLAGS = { keepsAll: 1, hasDependencies: 2, hasReplaced: 4, hasLists: 8 } as const
 
 /** Returns whether any version of a record carries a dependency list. */
 export function hasDependencies({ versions }: Pick<StoreRecord, 'versions'>): boolean {
-  return versions.some(({ dependencies }) => dependencies !== undefined)
+  for (const { dependencies } of versions) if (dependencies !== undefined) return true
+  return false
 }
 
-/** Encodes a record and computes its id and checksum. */
+/** Returns whether any version has a value. Otherwise the record is a tombstone. */
+export function hasValue({ versions }: Pick<StoreRecord, 'versions'>): boolean {
+  for (const { value } of versions) if (value !== undefined) return true
+  return false
+}
+
+/** Returns the timestamp of a record's newest version. */
+export function latestStamp({ versions }: Pick<StoreRecord, 'versions'>): HybridTimestamp {
+  return (versions[0] as Version).stamp
+}
+
+/** Encodes a record. The values are copied. See "Records" in docs/reference/wire.md for the format. */
 export function encodeRecord(record: StoreRecord): EncodedRecord {
-  const out = new ByteWriter()
-  writeRecord(record, out)
-  const id = sha256(out.toBytes())
-  out.raw(id.subarray(0, CHECKSUM_BYTES))
-  return { ...record, bytes: out.toBytes(), id }
+  const { key, versions, seen, keepsAll, replacedUntilMs } = record
+  const isSingle = versions.length === 1 && seen.length === 1
+  const others = isSingle
+    ? []
+    : seen.filter((stamp) => !versions.some((one) => compareTimestamps(one.stamp, stamp) === 0))
+  const lists = hasDependencies(record) ? versions.map(encodeDependencies) : undefined
+  const hasLists = versions.length > 1 || others.length > 0
+  const keyBytes = utf8Length(key)
+  let size = 1 + varintLength(keyBytes) + keyBytes + CHECKSUM_BYTES
+  if (replacedUntilMs > 0) size += varintLength(timeToWire(replacedUntilMs))
+  if (hasLists) size += varintLength(versions.length) + varintLength(others.length) + TIMESTAMP_BYTES * others.length
+  for (const version of versions) size += versionBytes(version)
+  for (const list of lists ?? []) size += varintLength(list.length) + list.length
+
+  const bytes = allocate(size)
+  bytes[0] = (FORMAT << 4) | flagsOf(record, lists !== undefined, hasLists)
+  let at = writeUtf8(key, bytes, writeVarint(keyBytes, bytes, 1))
+  if (replacedUntilMs > 0) at = writeVarint(timeToWire(replacedUntilMs), bytes, at)
+  if (hasLists) at = writeVarint(others.length, bytes, writeVarint(versions.length, bytes, at))
+  for (const stamp of others) at = putTimestamp(stamp, bytes, at)
+  const copies = versions.map((version, i): Version => {
+    const { stamp, untilMs, value } = version
+    at = writeVarint(timeToWire(untilMs), bytes, putTimestamp(stamp, bytes, at))
+    at = writeVarint(value === undefined ? 0 : value.length + 1, bytes, at)
+    const copy = value && bytes.subarray(at, at + value.length)
+    if (value !== undefined) at = put(value, bytes, at)
+    const list = lists?.[i]
+    if (list !== undefined) at = put(list, bytes, writeVarint(list.length, bytes, at))
+    return { stamp, untilMs, value: copy, dependencies: version.dependencies }
+  })
+  writeChecksum(bytes)
+  return { key, versions: copies, seen, keepsAll, replacedUntilMs, bytes, id: checksumOf(bytes) }
 }
 
 /**
  * Decodes and verifies the output of {@link encodeRecord}.
- * @param maxTimestampMs - Rejects a later timestamp, which would win every conflict.
- * @throws {DecodeError} If the record is malformed or its checksum does not match.
+ * @param expectedKey - The key under which the record is stored, if known.
+ * @throws {DecodeError} If the record is malformed, belongs to another key, or its checksum does not match.
  */
-export function decodeRecord(bytes: Uint8Array, maxTimestampMs?: number): EncodedRecord {
-  const end = Math.max(0, bytes.length - CHECKSUM_BYTES)
-  const id = sha256(bytes.subarray(0, end))
-  if (end === 0 || !areEqual(bytes.subarray(end), id)) throw new DecodeError('record checksum mismatch', end)
-  const reader = new ByteReader(bytes.subarray(0, end), maxTimestampMs)
-  const record = readRecord(reader)
-  reader.end()
-  return { ...record, bytes, id }
+export function decodeRecord(bytes: Uint8Array, expectedKey?: string): EncodedRecord {
+  verifyChecksum(bytes)
+  const from = new VarintReader(bytes, 1, bytes.length - CHECKSUM_BYTES)
+  const flags = bytes[0] as number
+  if (flags >> 4 !== FORMAT) throw new DecodeError(`unknown record format ${flags >> 4}`, 0)
+  const key = readKey(bytes, from, expectedKey)
+  const replacedUntilMs = flags & FLAGS.hasReplaced ? timeFromWire(from.next()) : 0
+  const count = flags & FLAGS.hasLists ? from.next() : 1
+  const otherCount = flags & FLAGS.hasLists ? from.next() : 0
+  if (!(count >= 1 && count <= MAX_VERSIONS)) throw new DecodeError(`a record cannot have ${count} versions`, 0)
+  const stamps: HybridTimestamp[] = []
+  while (stamps.length < otherCount) stamps.push(readStamp(bytes, from))
+  const versions: Version[] = []
+  for (let previous: Version | undefined; versions.length < count; ) {
+    const version = readVersion(bytes, from, (flags & FLAGS.hasDependencies) !== 0)
+    if (previous !== undefined && compareVersions(previous, version) <= 0)
+      throw new DecodeError('a version is out of order', from.at)
+    versions.push((previous = version))
+    stamps.push(version.stamp)
+  }
+  if (!from.isAtEnd) throw new DecodeError('the record is truncated or has trailing bytes', bytes.length)
+  const keepsAll = (flags & FLAGS.keepsAll) !== 0
+  return { key, versions, seen: latestByClock(stamps), keepsAll, replacedUntilMs, bytes, id: checksumOf(bytes) }
 }
 
 /** Returns the key of a possibly corrupt record, if it is readable. */
 export function peekKey(bytes: Uint8Array): string | undefined {
-  return tryRead(bytes, (reader) => readHead(reader).key)
+  const from = new VarintReader(bytes, 1)
+  const key = from.take(from.next())
+  return key && decodeUtf8(key)
 }
 
-/**
- * Returns the key and last write of a record, if they are readable. Skips the checksum, which is slow for large values.
- */
-export function peekLastWrite(bytes: Uint8Array): (LastWrite & Pick<StoreRecord, 'key'>) | undefined {
-  return tryRead(bytes, (reader) => {
-    const { key } = readHead(reader)
-    reader.count('versions', 1)
-    const { stamp, length } = readVersionHead(reader)
-    return { key, writtenAt: stamp.wallMs, isDeletion: length === 0 }
-  })
+function flagsOf({ keepsAll, replacedUntilMs }: StoreRecord, hasDependencyLists: boolean, hasLists: boolean): number {
+  return (
+    (keepsAll ? FLAGS.keepsAll : 0) |
+    (hasDependencyLists ? FLAGS.hasDependencies : 0) |
+    (replacedUntilMs > 0 ? FLAGS.hasReplaced : 0) |
+    (hasLists ? FLAGS.hasLists : 0)
+  )
 }
 
-/** Reads the start of a possibly corrupt record. Returns undefined if it cannot be decoded. */
-function tryRead<T>(bytes: Uint8Array, read: (reader: ByteReader) => T): T | undefined {
-  try {
-    return read(new ByteReader(bytes))
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined
-    throw error
-  }
+function versionBytes({ untilMs, value }: Version): number {
+  const head = TIMESTAMP_BYTES + varintLength(timeToWire(untilMs))
+  return head + (value === undefined ? 1 : varintLength(value.length + 1) + value.length)
 }
 
-function writeRecord({ key, versions, seen }: StoreRecord, out: ByteWriter): void {
-  const format = hasDependencies({ versions }) ? FORMAT.dependentKeys : FORMAT.plain
-  out.byte(format)
-  out.text(key)
-  out.integer(versions.length)
-  for (const version of versions) {
-    writeVersion(version, out)
-    if (format === FORMAT.dependentKeys) writeDependencyList(version, out)
-  }
-  const others = seen.filter((stamp) => !versions.some((version) => compareTimestamps(version.stamp, stamp) === 0))
-  out.integer(others.length)
-  for (const stamp of others) writeTimestamp(stamp, out)
-}
-
-function writeVersion({ stamp, untilMs, value }: Version, out: ByteWriter): void {
-  writeTimestamp(stamp, out)
-  out.integer(untilMs === Number.POSITIVE_INFINITY ? 0 : untilMs - stamp.wallMs)
-  out.integer(value === undefined ? 0 : value.length + 1)
-  if (value !== undefined) out.raw(value)
-}
-
-function writeDependencyList({ dependencies }: Version, out: ByteWriter): void {
-  out.byte(dependencies === undefined ? 0 : 1)
+/** Returns no bytes for a version that was not written through a session. */
+function encodeDependencies({ dependencies }: Version): Uint8Array {
+  const out = new ByteWriter()
   if (dependencies !== undefined) writeDependencies(dependencies, out)
+  return out.toBytes()
 }
 
-function readHead(from: ByteReader): { readonly format: number; readonly key: string } {
-  const format = from.byte('the format of a record')
-  if (format !== FORMAT.plain && format !== FORMAT.dependentKeys) from.fail(`unknown record format ${format}`)
-  return { format, key: from.text('a key') }
+function decodeDependencies(list: Uint8Array | undefined): readonly CausalDependency[] | undefined {
+  if (list === undefined || list.length === 0) return undefined
+  const reader = new ByteReader(list)
+  const dependencies = readDependencies(reader)
+  reader.end()
+  return dependencies
 }
 
-function readRecord(from: ByteReader): StoreRecord {
-  const { format, key } = readHead(from)
-  const versions: Version[] = []
-  for (let left = from.count('versions', 1); left > 0; left--) {
-    const version = readVersion(from, versions.at(-1))
-    versions.push(format === FORMAT.dependentKeys ? readDependencyList(version, from) : version)
+/** Avoids decoding the key if it is the expected one and ASCII, because that is most of the cost of a read. */
+function readKey(bytes: Uint8Array, from: VarintReader, expected: string | undefined): string {
+  const length = from.next()
+  const start = from.at
+  from.skip(length)
+  if (Number.isNaN(from.at)) throw new DecodeError('the key is truncated', 1)
+  if (expected?.length === length && startsWithAscii(bytes, start, expected)) return expected
+  const key = decodeUtf8(bytes, start, from.at)
+  if (expected !== undefined && key !== expected) throw new DecodeError('the record belongs to another key', 1)
+  return key
+}
+
+function startsWithAscii(bytes: Uint8Array, start: number, text: string): boolean {
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i)
+    if (unit >= 0x80 || bytes[start + i] !== unit) return false
   }
-  if (format === FORMAT.dependentKeys && !hasDependencies({ versions }))
-    from.fail('the record format requires dependencies, but no version has any')
-  const others: HybridTimestamp[] = []
-  for (let left = from.count('timestamps'); left > 0; left--) others.push(readTimestamp(from))
-  return { key, versions, seen: latestByClock([...versions.map(({ stamp }) => stamp), ...others]) }
+  return true
 }
 
-function readDependencyList(version: Version, from: ByteReader): Version {
-  const flag = from.byte('the dependency flag')
-  if (flag > 1) from.fail(`invalid dependency flag ${flag}`)
-  return flag === 0 ? version : { ...version, dependencies: readDependencies(from) }
+function readStamp(bytes: Uint8Array, from: VarintReader): HybridTimestamp {
+  const { at } = from
+  from.skip(TIMESTAMP_BYTES)
+  if (Number.isNaN(from.at)) throw new DecodeError('a timestamp is truncated', bytes.length)
+  return timestampAt(bytes, at)
 }
 
-/** Reads a version up to its value. `length` is the value's length plus one, or 0 for a tombstone. */
-function readVersionHead(from: ByteReader): {
-  readonly stamp: HybridTimestamp
-  readonly lifetimeMs: number
-  readonly length: number
-} {
-  const stamp = readTimestamp(from)
-  const lifetimeMs = from.integer('the lifetime of a version')
-  return { stamp, lifetimeMs, length: from.integer('the length of a value') }
+/** A truncated field leaves the reader in its failed state, which the caller checks. */
+function readVersion(bytes: Uint8Array, from: VarintReader, hasList: boolean): Version {
+  const stamp = readStamp(bytes, from)
+  const untilMs = timeFromWire(from.next())
+  const length = from.next()
+  const start = from.at
+  if (length > 0) from.skip(length - 1)
+  const value = length > 0 ? bytes.subarray(start, from.at) : undefined
+  return { stamp, untilMs, value, dependencies: hasList ? decodeDependencies(from.take(from.next())) : undefined }
 }
 
-function readVersion(from: ByteReader, previous: Version | undefined): Version {
-  const { stamp, lifetimeMs, length } = readVersionHead(from)
-  if (!Number.isSafeInteger(stamp.wallMs + lifetimeMs)) from.fail('a version expires after 2^53')
-  const value = length === 0 ? undefined : from.raw('a value', length - 1).slice()
-  const version = { stamp, untilMs: lifetimeMs === 0 ? Number.POSITIVE_INFINITY : stamp.wallMs + lifetimeMs, value }
-  if (previous !== undefined && compareVersions(previous, version) <= 0) from.fail('a version is out of order')
-  return version
+function timeToWire(ms: number): number {
+  return ms === Number.POSITIVE_INFINITY ? 0 : ms
+}
+
+function timeFromWire(value: number): number {
+  return value === 0 ? Number.POSITIVE_INFINITY : value
+}
+
+function put(source: Uint8Array, into: Uint8Array, at: number): number {
+  into.set(source, at)
+  return at + source.length
+}
+
+const POOL_BYTES = 32_768
+let pool = new Uint8Array(0)
+let poolUsed = 0
+
+/** Small records share a buffer, because allocating one takes longer than encoding a record. */
+function allocate(size: number): Uint8Array {
+  if (size > POOL_BYTES / 8) return new Uint8Array(size)
+  if (poolUsed + size > pool.length) {
+    pool = new Uint8Array(POOL_BYTES)
+    poolUsed = 0
+  }
+  poolUsed += size
+  return pool.subarray(poolUsed - size, poolUsed)
 }

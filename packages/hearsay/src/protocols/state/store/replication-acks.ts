@@ -1,83 +1,102 @@
-import type { PeerId } from '../../../core/env.ts'
-import type { Change } from './record-table.ts'
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import { sampleItems } from '../../../base/rng.ts'
+import type { Env, PeerId } from '../../../core/env.ts'
 
 /** A write that is waiting for acknowledgments from peers. */
-interface AckWaiter {
-  readonly keys: readonly string[]
+export interface AckWaiter {
   /** The number of peers that must acknowledge it. */
   readonly others: number
   readonly peers: Set<PeerId>
-  /** The number of the last comparison that started before the write, and so cannot confirm it. */
-  readonly after: number
+  readonly startedAt: number
   readonly callback: () => void
-  /** The id of the push that requested acknowledgments, or 0 if there was none. */
-  requestId: number
 }
 
-/** The acknowledgments that a push requests. */
-export interface AckRequest {
-  /** The id that acknowledgments must echo, or 0 if none are requested. */
-  readonly requestId: number
-  /** The number of peers that should acknowledge. */
-  readonly others: number
+/** The dependencies of {@link ReplicationAcks}. */
+export interface ReplicationAcksHost {
+  /** The timer kind for which the owner must call {@link ReplicationAcks.onTimer}. */
+  readonly timer: number
+  /** Returns all live peers. */
+  readonly peers: () => readonly PeerId[]
+  /** Asks a peer to fetch everything that this replica has. */
+  readonly requestPull: (peer: PeerId, callback: (isStored: boolean) => void) => void
 }
+
+/** How long a write waits for the acknowledgments of its push before peers are asked to pull it. */
+const RETRY_MS = 400
+/** Acknowledgments of older pushes are ignored. */
+const MAX_PUSHES = 4096
 
 /**
- * Tracks writes that wait for replication. The push of a write asks some peers to acknowledge it. As a fallback, a
- * later comparison also counts as an acknowledgment if it shows that the peer lacks none of the written keys.
+ * Tracks writes that wait for replication. The push of a write asks some peers to acknowledge it. If too few do, other
+ * peers are asked to compare with this node, and a completed comparison confirms all earlier writes.
  */
 export class ReplicationAcks {
+  readonly #env: Pick<Env, 'now' | 'random' | 'setTimer'>
+  readonly #host: ReplicationAcksHost
   readonly #waiting = new Set<AckWaiter>()
-  /** Waiters whose writes have not been pushed yet. */
-  #fresh: AckWaiter[] = []
-  #comparisons = 0
+  readonly #byPush = new BoundedMap<number, readonly AckWaiter[]>(MAX_PUSHES)
+  readonly #pulling = new Set<PeerId>()
+  #isTimerSet = false
 
-  get isAwaited(): boolean {
-    return this.#waiting.size > 0
+  constructor(env: Pick<Env, 'now' | 'random' | 'setTimer'>, host: ReplicationAcksHost) {
+    this.#env = env
+    this.#host = host
   }
 
-  /**
-   * @param keys - The written keys, already durable locally.
-   * @param callback - Called once, when `others` peers have the writes or newer versions.
-   * @returns A function that cancels the wait.
-   */
-  wait(keys: readonly string[], others: number, callback: () => void): () => void {
-    const waiting: AckWaiter = { keys, others, peers: new Set(), after: this.#comparisons, callback, requestId: 0 }
-    this.#waiting.add(waiting)
-    this.#fresh.push(waiting)
-    return () => void this.#waiting.delete(waiting)
+  /** Starts waiting until `others` peers have a write that is already durable locally. */
+  wait(others: number, callback: () => void): AckWaiter {
+    const waiter = { others, peers: new Set<PeerId>(), startedAt: this.#env.now(), callback }
+    this.#waiting.add(waiter)
+    this.#retryLater()
+    return waiter
   }
 
-  /** Returns the acknowledgments that an outgoing push of these changes should request. */
-  requestAcks(changes: readonly Change[], requestId: number): AckRequest {
-    if (this.#fresh.length === 0) return { requestId: 0, others: 0 }
-    const keys = new Set(changes.map(({ key }) => key))
-    const primary = this.#fresh.filter((waiting) => waiting.keys.every((key) => keys.has(key)))
-    this.#fresh = []
-    for (const waiting of primary) waiting.requestId = requestId
-    return { requestId, others: Math.max(0, ...primary.map(({ others }) => others)) }
+  cancel(waiter: AckWaiter): void {
+    this.#waiting.delete(waiter)
+  }
+
+  /** Notes that a push carries some writes. Returns the number of acknowledgments that they need. */
+  expect(pushId: number, waiters: readonly AckWaiter[]): number {
+    this.#byPush.set(pushId, waiters)
+    return waiters.reduce((max, { others }) => Math.max(max, others), 0)
   }
 
   /** Records a peer's acknowledgment that a push is durable. */
-  onAck(peer: PeerId, requestId: number): void {
-    for (const waiting of this.#waiting)
-      if (requestId !== 0 && waiting.requestId === requestId) this.#count(waiting, peer)
+  onAck(peer: PeerId, pushId: number): void {
+    const waiters = this.#byPush.get(pushId) ?? []
+    this.#count(waiters, peer)
+    if (!waiters.some((waiter) => this.#waiting.has(waiter))) this.#byPush.delete(pushId)
   }
 
-  /** Records the start of a comparison and returns its number. */
-  begin(): number {
-    return ++this.#comparisons
+  /** Asks further peers to confirm the writes that have waited too long. */
+  onTimer(): void {
+    this.#isTimerSet = false
+    const late = [...this.#waiting].filter(({ startedAt }) => this.#env.now() - startedAt >= RETRY_MS)
+    const candidates = this.#host
+      .peers()
+      .filter((peer) => !this.#pulling.has(peer) && late.some(({ peers }) => !peers.has(peer)))
+    const wanted = late.reduce((max, { others, peers }) => Math.max(max, others - peers.size), 0)
+    for (const peer of sampleItems(candidates, wanted, () => this.#env.random())) this.#requestPull(peer)
+    this.#retryLater()
   }
 
-  /** Records the result of a comparison. `lacking` holds the keys whose local records the peer does not have. */
-  compared(peer: PeerId, comparison: number, lacking: ReadonlySet<string>): void {
-    for (const waiting of this.#waiting)
-      if (comparison > waiting.after && !waiting.keys.some((key) => lacking.has(key))) this.#count(waiting, peer)
+  #requestPull(peer: PeerId): void {
+    const waiters = [...this.#waiting]
+    this.#pulling.add(peer)
+    this.#host.requestPull(peer, (isStored) => {
+      this.#pulling.delete(peer)
+      if (isStored) this.#count(waiters, peer)
+    })
   }
 
-  #count(waiting: AckWaiter, peer: PeerId): void {
-    if (waiting.peers.add(peer).size < waiting.others) return
-    this.#waiting.delete(waiting)
-    waiting.callback()
+  #retryLater(): void {
+    if (this.#isTimerSet || this.#waiting.size === 0) return
+    this.#isTimerSet = true
+    this.#env.setTimer(RETRY_MS, this.#host.timer, 0)
+  }
+
+  #count(waiters: readonly AckWaiter[], peer: PeerId): void {
+    for (const waiter of waiters)
+      if (waiter.peers.add(peer).size >= waiter.others && this.#waiting.delete(waiter)) waiter.callback()
   }
 }

@@ -25,7 +25,6 @@ class TestReplica {
     this.env = new RecordingEnv({ seed })
     const setup = {
       storage,
-      secret: new Uint8Array(16),
       wallMs: () => NOW + this.env.now() + this.offsetMs,
       conflicts: { 'all/': 'all' } as const,
     }
@@ -36,7 +35,7 @@ class TestReplica {
   /** Delivers another replica's records of the given keys. */
   receive(other: TestReplica, ...keys: readonly string[]): void {
     const records = keys.map((key) => other.storage.get(key) as Uint8Array)
-    this.store.onMessage(PEER, { tag: STORE_TAGS.updates, requestId: 0, isDirect: false, records })
+    this.store.onMessage(PEER, { tag: STORE_TAGS.push, requestId: 0, forwarding: 0, records })
   }
 }
 

@@ -10,7 +10,7 @@ import {
   readDependencies,
   writeDependencies,
 } from './dependencies.ts'
-import type { StoreEntry, StoreWrite, WriteOptions } from './entry.ts'
+import type { StoreEntry, StoreWrite, WriteCallbacks, WriteOptions } from './entry.ts'
 import type { EncodedRecord } from './record.ts'
 import { StoreError } from './store-error.ts'
 import type { Version } from './version.ts'
@@ -36,7 +36,7 @@ export interface CausalSessionHost {
     writes: readonly StoreWrite[],
     dependencies: readonly CausalDependency[],
   ) => readonly SessionChange[]
-  readonly keep: (changes: readonly SessionChange[], onDurable?: () => void) => void
+  readonly commit: (changes: readonly SessionChange[], callbacks: WriteCallbacks) => void
   /** Calls `callback` once the condition is true. Returns a function that cancels the wait. */
   readonly once: (condition: () => boolean, callback: () => void) => () => void
 }
@@ -67,6 +67,7 @@ export class CausalSession {
    * two at most.
    */
   get isCaughtUp(): boolean {
+    if (!this.#host.view.isLoaded) return false
     this.#awaited = this.#awaited.filter((dependency) => !this.#host.view.has(dependency))
     return this.#awaited.length === 0
   }
@@ -102,7 +103,7 @@ export class CausalSession {
    */
   *entries(prefix = ''): Generator<[key: string, entry: StoreEntry]> {
     this.#checkCaughtUp()
-    for (const key of [...this.#host.keys(prefix)]) {
+    for (const key of this.#host.keys(prefix)) {
       const record = this.#host.view.read(key)
       const entry = record && this.#read(record)
       if (entry !== undefined) yield [key, entry]
@@ -114,23 +115,23 @@ export class CausalSession {
    * @throws {StoreError} Also `ERR_NOT_CAUGHT_UP` or `ERR_TOO_MANY_DEPENDENCIES`, in which case nothing is written.
    */
   set(key: string, value: Uint8Array, options: WriteOptions = {}, onDurable?: () => void): void {
-    this.batch([{ ...options, key, value }], onDurable)
+    this.batch([{ ...options, key, value }], { onDurable })
   }
 
   /** Like `StoreReplica.delete`. Throws like {@link set}. */
   delete(key: string, onDurable?: () => void): void {
-    this.batch([{ key, value: undefined }], onDurable)
+    this.batch([{ key, value: undefined }], { onDurable })
   }
 
   /**
    * Applies several writes atomically: every session on every node sees all of them or none. Throws like {@link set}.
    */
-  batch(writes: readonly StoreWrite[], onDurable?: () => void): void {
+  batch(writes: readonly StoreWrite[], callbacks: WriteCallbacks = {}): void {
     this.#checkCaughtUp()
     const changes = this.#host.buildChanges(writes, this.#allDependencies())
     if (changes.length > 0) this.#dependencies.clear()
     for (const { key, shown } of changes) this.#see(key, shown.versions.slice(0, 1))
-    this.#host.keep(changes, onDurable)
+    this.#host.commit(changes, callbacks)
   }
 
   #read(record: EncodedRecord): StoreEntry | undefined {
@@ -180,7 +181,9 @@ export class CausalSession {
     if (!this.isCaughtUp)
       throw new StoreError(
         'ERR_NOT_CAUGHT_UP',
-        `this node is missing ${this.#awaited.length} writes that the session has seen elsewhere, such as one to ${this.#awaited[0]?.key}; wait until the session is ready`,
+        this.#host.view.isLoaded
+          ? `this node is missing ${this.#awaited.length} writes that the session has seen elsewhere, such as one to ${this.#awaited[0]?.key}; wait until the session is ready`
+          : 'the store is still indexing its records; wait until the session is ready',
       )
   }
 }

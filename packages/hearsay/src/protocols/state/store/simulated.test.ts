@@ -23,7 +23,7 @@ function everywhere({ stores }: StoreCluster, key: string): (string[] | undefine
 }
 
 function records({ sim }: StoreCluster): number {
-  return sim.counters.sent(STORE_PROTOCOL, STORE_TAGS.updates, STORE_TAGS.want, STORE_TAGS.batch)
+  return sim.counters.sent(STORE_PROTOCOL, STORE_TAGS.push, STORE_TAGS.fetch, STORE_TAGS.page)
 }
 
 describe('stores in a simulated cluster', () => {
@@ -106,9 +106,9 @@ describe('stores in a simulated cluster', () => {
 })
 
 describe('a deleted key', () => {
-  const settings = { tombstoneMs: 20 * SECOND, dormantMs: 10 * MINUTE }
+  const settings = { tombstoneMs: 10 * MINUTE }
 
-  it('stays deleted when a node with the old value returns after the tombstone went dormant', () => {
+  it('stays deleted when a node with the old value returns, and is eventually forgotten', () => {
     const storeCluster = cluster({ settings })
     storeCluster.stores[0]?.set('a', bytes('old'))
     storeCluster.sim.run(5 * SECOND)
@@ -129,7 +129,7 @@ describe('a deleted key', () => {
     ])
   })
 
-  it('is dropped by a node that outlasted the tombstone, which keeps its own newer writes', () => {
+  it('is quarantined by a node that outlasted the tombstone, which keeps its own newer writes', () => {
     const storeCluster = cluster({ settings })
     for (const key of ['a', 'b']) storeCluster.stores[0]?.set(key, bytes('old'))
     storeCluster.sim.run(2 * MINUTE)
@@ -140,7 +140,7 @@ describe('a deleted key', () => {
     storeCluster.sim.run(15 * MINUTE)
     heal()
     storeCluster.sim.run(10 * SECOND)
-    expect(storeCluster.events).toEqual([{ type: 'store-resynced', keys: ['a'], node: 4 }])
+    expect(storeCluster.events).toEqual([{ type: 'store-quarantined', keys: ['a'], node: 4 }])
     expect(everywhere(storeCluster, 'a')).toEqual([1, 2, 3, 4, 5].map(() => undefined))
     expect(everywhere(storeCluster, 'mine')).toEqual([1, 2, 3, 4, 5].map(() => ['new']))
   })

@@ -1,9 +1,9 @@
 /**
  * The reason why a store operation failed.
  *
- * - `ERR_BAD_KEY`: the key is not a well-formed string of 1 to 512 bytes.
+ * - `ERR_BAD_KEY`: the key is not a well-formed string of 1 to 512 bytes, or starts with U+0000.
  * - `ERR_TOO_LARGE`: the value exceeds `maxValueBytes`.
- * - `ERR_STORE_FULL`: the store has reached `maxRecords`.
+ * - `ERR_STORE_FULL`: the store has reached `maxKeys`.
  * - `ERR_CORRUPT`: the key's stored record is corrupt and is being fetched from peers.
  * - `ERR_NOT_CAUGHT_UP`: this node does not yet have all writes that the session saw on another node.
  * - `ERR_TOO_MANY_DEPENDENCIES`: a session's write depends on more recent writes than a record can list.

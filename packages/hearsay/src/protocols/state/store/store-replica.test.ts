@@ -1,21 +1,21 @@
+import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { Rng } from '../../../base/rng.ts'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
 import { SlowStorage } from '../../../../../../test/support/slow-storage.ts'
 import { StoreError } from '../index.ts'
-import type { StoreChange } from './entry.ts'
-import { type ReconcileRequest, type RecordPush, STORE_TAGS, type StoreMessage } from './messages.ts'
+import type { ReplicaDifference } from './comparison.ts'
+import { applyWrite } from './merge.ts'
+import { FORWARDING, type RecordPush, STORE_TAGS, type StoreMessage, type SummaryRequest } from './messages.ts'
 import type { StoreOptions } from './options.ts'
 import type { ConflictPolicy } from './policies.ts'
 import { encodeRecord, decodeRecord } from './record.ts'
 import { MemoryStorage } from './storage.ts'
 import { StoreReplica, type StoreReplicaSetup } from './store-replica.ts'
 
-type Want = Extract<StoreMessage, { readonly tag: typeof STORE_TAGS.want }>
-
 const [B, C] = [1 as PeerId, 2 as PeerId]
 const NOW = 1_000_000_000
-const SECRET = new Uint8Array(16)
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text))
 
 /** A replica whose only peer is B. Its wall clock follows virtual time plus an adjustable offset. */
@@ -30,12 +30,7 @@ class Fixture {
     this.storage = new MemoryStorage()
     const wallMs = (): number => NOW + this.env.now() + this.offsetMs
     const sampler = { neighbors: [B], sample: (count: number) => (count > 0 ? [B] : []) }
-    this.store = new StoreReplica(
-      this.env,
-      sampler,
-      { storage: this.storage, secret: SECRET, wallMs, ...setup },
-      options,
-    )
+    this.store = new StoreReplica(this.env, sampler, { storage: this.storage, wallMs, ...setup }, options)
     this.store.start()
   }
 
@@ -70,7 +65,7 @@ function outcomeOf(action: () => unknown): unknown {
 }
 
 function push(...records: readonly Uint8Array[]): RecordPush {
-  return { tag: STORE_TAGS.updates, requestId: 0, isDirect: false, records }
+  return { tag: STORE_TAGS.push, requestId: 0, forwarding: FORWARDING.gossip, records }
 }
 
 describe('StoreReplica', () => {
@@ -89,40 +84,41 @@ describe('StoreReplica', () => {
   })
 
   it('applies a batch atomically', () => {
-    const fixture = new Fixture({ maxValueBytes: 3, maxRecords: 3 })
+    const fixture = new Fixture({ maxValueBytes: 3, maxKeys: 3 })
     const write = (...keys: readonly string[]): void =>
       fixture.store.batch(keys.map((key) => ({ key, value: bytes(key.slice(0, 9)) })))
     write('a', 'b', 'a')
     for (const [invalid, code] of [
       ['long', 'ERR_TOO_LARGE'],
       ['', 'ERR_BAD_KEY'],
+      ['\0a', 'ERR_BAD_KEY'],
       ['\ud800', 'ERR_BAD_KEY'],
       ['é'.repeat(257), 'ERR_BAD_KEY'],
     ]) {
       expect(() => write('c', invalid as string)).toThrow(expect.objectContaining({ code }))
     }
-    expect(() => write('c', 'd')).toThrow('the store has 2 records: adding 2 would exceed maxRecords')
+    expect(() => write('c', 'd')).toThrow('the store has 2 keys: adding 2 would exceed maxKeys (3)')
     expect(() => fixture.store.set('c', bytes('c'), { ttlMs: 0 })).toThrow(RangeError)
-    expect([...fixture.storage.entries('')].map(([key]) => key)).toEqual(['a', 'b'])
+    expect([...fixture.store.keys('')]).toEqual(['a', 'b'])
     write('a', 'c')
-    expect([...fixture.storage.entries('')].map(([key]) => key)).toEqual(['a', 'b', 'c'])
+    expect([...fixture.store.keys('')]).toEqual(['a', 'b', 'c'])
   })
 
   it('expires a value and notifies watchers', () => {
     const fixture = new Fixture()
-    const changes: StoreChange[] = []
-    fixture.store.watch('', (change) => changes.push(change))
+    const changes: [string, boolean][] = []
+    fixture.store.watch('', (key) => changes.push([key, fixture.store.get(key) !== undefined]))
     fixture.store.set('a', bytes('1'), { ttlMs: 1500 })
     fixture.pass(1499)
     expect(fixture.read('a')).toEqual(['1'])
     fixture.pass(2)
     expect(fixture.read('a')).toBeUndefined()
     fixture.pass(1000)
-    expect(changes.map(({ key, entry }) => [key, entry !== undefined])).toEqual([
+    expect(changes).toEqual([
       ['a', true],
       ['a', false],
     ])
-    expect(fixture.storage.get('a')?.length).toBeLessThan(40)
+    expect(fixture.storage.get('a')).toBeUndefined()
   })
 
   it('overwrites a stored value after the clock was set back', () => {
@@ -159,37 +155,26 @@ describe('StoreReplica', () => {
   })
 })
 
-describe('watch', () => {
-  it('reports changes under its prefix, and replays each changed key once on resume', () => {
+describe('changedSince', () => {
+  it('lists each changed key under a prefix once, unless the version is too old or from another process', () => {
     const { store } = new Fixture()
-    const events: string[] = []
-    const watch = (since?: number): (() => void) =>
-      store.watch('a', ({ key, entry }) => events.push(`${key}=${entry?.values.join() ?? ''}`), since)
-    const end = watch()
     for (const key of ['a1', 'b', 'a2']) store.set(key, Uint8Array.of(1))
-    end()
     const { version } = store
-    for (const n of [2, 3]) store.set('a1', Uint8Array.of(n))
-    store.delete('a2')
-    expect(events.splice(0)).toEqual(['a1=1', 'a2=1'])
-    watch(version)
-    expect(events.splice(0)).toEqual(['a1=3', 'a2='])
-  })
-
-  it('replays all keys for a version from before a restart', () => {
-    const first = new Fixture()
-    for (const key of ['a', 'b']) first.store.set(key, bytes('1'))
-    const { store } = new Fixture({}, { storage: first.storage }, 2)
-    const events: string[] = []
-    store.watch('', ({ key }) => events.push(key), first.store.version)
-    expect(events).toEqual(['a', 'b'])
+    for (const key of ['a1', 'b', 'a2', 'a1']) store.delete(key)
+    expect([...(store.changedSince('a', version) ?? [])]).toEqual([
+      ['a1', version + 1],
+      ['a2', version + 3],
+    ])
+    expect(new Fixture({}, {}, 2).store.changedSince('', version)).toBeUndefined()
+    for (let i = 0; i < 16_384; i++) store.set('c', Uint8Array.of(1))
+    expect(store.changedSince('a', version)).toBeUndefined()
   })
 })
 
 describe('a pushed record', () => {
   it('is forwarded once if new, unless the writer pushed it to all peers', () => {
     const fixture = new Fixture()
-    fixture.store.onMessage(C, { ...push(recordOf('b', '1')), isDirect: true })
+    fixture.store.onMessage(C, { ...push(recordOf('b', '1')), forwarding: FORWARDING.none })
     expect(fixture.sent()).toEqual([])
     const message = push(recordOf('a', '1'))
     fixture.store.onMessage(C, message)
@@ -198,23 +183,27 @@ describe('a pushed record', () => {
     expect(fixture.sent()).toEqual([])
   })
 
-  it('is acknowledged on request once durable, unless part of the push is rejected', () => {
+  it('is confirmed once durable, unless part of the push is rejected or the replica is leaving', () => {
     const storage = new SlowStorage()
-    const fixture = new Fixture({ maxRecords: 2 }, { storage })
-    const [a, b, c] = ['a', 'b', 'c'].map((key) => recordOf(key, '1')) as [Uint8Array, Uint8Array, Uint8Array]
+    const fixture = new Fixture({}, { storage })
+    const [a, b, corrupt] = [recordOf('a', '1'), recordOf('b', '1'), bytes('nonsense')]
     const directPush = (requestId: number, ...records: readonly Uint8Array[]): RecordPush => ({
       ...push(...records),
       requestId,
-      isDirect: true,
+      forwarding: FORWARDING.none,
     })
     for (const requestId of [1, 2]) fixture.store.onMessage(B, directPush(requestId, a))
     fixture.store.onMessage(C, directPush(0, b))
     expect(fixture.sent()).toEqual([])
     storage.flush()
-    fixture.store.onMessage(B, directPush(3, a, c))
+    fixture.store.onMessage(B, directPush(3, a, corrupt))
     fixture.store.onMessage(B, directPush(4, a, b))
     storage.flush()
-    expect(fixture.sent()).toEqual([1, 2, 4].map((requestId) => ({ tag: STORE_TAGS.writeAck, requestId })))
+    fixture.store.leave()
+    fixture.store.onMessage(B, directPush(5, a))
+    expect(fixture.sent()).toEqual(
+      [true, true, false, true, false].map((isStored, i) => ({ tag: STORE_TAGS.pushAck, requestId: i + 1, isStored })),
+    )
   })
 
   it('is rejected if any bit is flipped, with an event that names the peer and key', () => {
@@ -225,7 +214,7 @@ describe('a pushed record', () => {
       damaged[bit >> 3] = (damaged[bit >> 3] as number) ^ (1 << (bit & 7))
       fixture.store.onMessage(C, push(damaged))
     }
-    expect([fixture.sent(), [...fixture.storage.entries('')].map(([key]) => key)]).toEqual([[], []])
+    expect([fixture.sent(), [...fixture.store.keys('')]]).toEqual([[], []])
     const events = fixture.env.takeEvents()
     expect(events).toHaveLength(8 * whole.length)
     expect(events.at(-1)).toEqual({
@@ -236,20 +225,13 @@ describe('a pushed record', () => {
     })
   })
 
-  it('is rejected if it is from the future, too large, over the record limit or invalid', () => {
-    const fixture = new Fixture({ maxValueBytes: 5, maxRecords: 1 })
-    const { versions, seen } = decodeRecord(recordOf('a', '1'))
-    const nameless = encodeRecord({ key: '', versions, seen }).bytes
-    const invalid = [recordOf('late', '1', 60_001), recordOf('large', '123456'), nameless]
-    fixture.store.onMessage(C, push(...invalid, recordOf('a', '1', 60_000)))
-    fixture.store.onMessage(C, push(recordOf('more', '1')))
-    expect(fixture.env.takeEvents().map((event) => (event as { key?: string }).key)).toEqual([
-      'late',
-      'large',
-      '',
-      'more',
-    ])
-    expect([...fixture.store.entries()].map(([key]) => key)).toEqual(['a'])
+  it('is rejected if it is from the far future or invalid, but not for exceeding a local limit', () => {
+    const fixture = new Fixture({ maxValueBytes: 5, maxKeys: 1 })
+    const nameless = encodeRecord({ ...decodeRecord(recordOf('a', '1')), key: '\0totals' }).bytes
+    const records = [recordOf('late', '1', 101 * 365 * 86_400_000), recordOf('large', '123456'), nameless]
+    fixture.store.onMessage(C, push(...records, recordOf('tomorrow', '1', 86_400_000)))
+    expect(fixture.env.takeEvents().map((event) => (event as { key?: string }).key)).toEqual(['late', '\0totals'])
+    expect([...fixture.store.entries()].map(([key]) => key)).toEqual(['large', 'tomorrow'])
   })
 })
 
@@ -283,8 +265,8 @@ describe('a corrupt stored record', () => {
     expect(fixture.env.takeEvents()).toMatchObject([{ type: 'store-rejected', from: 0, key: 'a' }])
     expect(fixture.store.digest).not.toBe(digest)
     fixture.sent()
-    fixture.store.onMessage(B, { tag: STORE_TAGS.want, requestId: 5, ids: [decodeRecord(record).id] })
-    expect(fixture.sent()).toEqual([{ tag: STORE_TAGS.batch, requestId: 5, records: [], number: 0, isLast: true }])
+    fixture.store.onMessage(B, { tag: STORE_TAGS.fetch, requestId: 5, ranges: [{ from: 'a', to: '', ids: [] }] })
+    expect(fixture.sent()).toEqual([{ tag: STORE_TAGS.page, requestId: 5, records: [], missingIds: [], endKey: '' }])
     fixture.store.onMessage(B, push(record))
     expect([fixture.read('a'), fixture.store.digest]).toEqual([['1'], digest])
   })
@@ -292,139 +274,117 @@ describe('a corrupt stored record', () => {
 
 describe('a comparison', () => {
   /** Returns a replica with one key and the first request of its comparison. */
-  function begun(): readonly [Fixture, ReconcileRequest] {
+  function begun(): readonly [Fixture, SummaryRequest] {
     const fixture = new Fixture()
     fixture.store.set('a', bytes('1'))
     fixture.sent()
     fixture.pass(1001)
-    return [fixture, fixture.sent().at(-1) as ReconcileRequest]
+    return [fixture, fixture.sent().at(-1) as SummaryRequest]
   }
 
-  it('retries an unanswered request and eventually gives up', () => {
+  it('ends if the peer does not respond, and the next one starts', () => {
     const fixture = new Fixture()
-    fixture.pass(5000)
-    const turns = fixture.sent().map((message) => (message as ReconcileRequest).requestId)
-    expect(turns.filter((requestId) => requestId === turns[0])).toHaveLength(4)
-    expect(new Set(turns).size).toBe(2)
+    const results: unknown[] = []
+    fixture.store.compareWith(B, (difference) => results.push(difference))
+    fixture.pass(5001)
+    expect([results, fixture.sent().length]).toEqual([[undefined], 2])
   })
 
-  it('aborts on an invalid response and reports the peer', () => {
-    for (const [body, syncedUntilMs, reason] of [
-      [bytes('nonsense'), 0, /truncated|too large|more than/],
-      [bytes(''), NOW + 100_000, /sync time is \d+ ms later/],
-    ] as const) {
-      const [fixture, { requestId }] = begun()
-      fixture.store.onMessage(B, { tag: STORE_TAGS.response, requestId, syncedUntilMs, body })
-      expect(fixture.env.takeEvents()).toMatchObject([
-        { type: 'store-rejected', from: B, key: undefined, reason: expect.stringMatching(reason) as string },
-      ])
-      fixture.pass(1001)
-      expect((fixture.sent().at(-1) as ReconcileRequest).requestId).not.toBe(requestId)
-    }
+  it('ends on a response that does not match the request, and reports the peer', () => {
+    const [fixture, { requestId }] = begun()
+    fixture.store.onMessage(B, { tag: STORE_TAGS.summary, requestId, fingerprints: [] })
+    expect(fixture.env.takeEvents()).toMatchObject([{ type: 'store-rejected', from: B, key: undefined }])
+    fixture.pass(1001)
+    expect(fixture.sent()).toMatchObject([{ tag: STORE_TAGS.summarize, requestId: requestId + 1 }])
   })
 
-  it('fetches the records that the initiator lacks', () => {
+  it('rejects overlapping ranges without responding', () => {
     const [fixture, request] = begun()
-    const other = new Fixture({}, {}, 3)
-    for (let i = 0; i < 3; i++) other.store.set(`b${i}`, bytes(`${i}`))
-    other.sent()
-    let message: StoreMessage | undefined = request
-    for (let to = other; message !== undefined; to = to === other ? fixture : other) {
+    fixture.store.onMessage(C, { ...request, ranges: [...request.ranges, ...request.ranges] })
+    expect([fixture.sent(), fixture.env.takeEvents()]).toMatchObject([[], [{ type: 'store-rejected', from: C }]])
+  })
+
+  /** Runs a comparison, and returns its result and the keys that it fetched, in order. */
+  function compare(fixture: Fixture, other: Fixture): readonly [ReplicaDifference | undefined, string[]] {
+    let result: ReplicaDifference | undefined
+    const fetched: string[] = []
+    fixture.store.compareWith(B, (difference) => (result = difference), { listsKeys: true })
+    for (let [from, to] = [fixture, other]; result === undefined; [from, to] = [to, from]) {
+      const [message] = from.sent() as [StoreMessage]
+      if (message.tag === STORE_TAGS.page) fetched.push(...message.records.map((record) => decodeRecord(record).key))
       to.store.onMessage(B, message)
-      ;[message] = to.sent()
     }
-    expect([...fixture.store.entries()].map(([key]) => key)).toEqual(['a', 'b0', 'b1', 'b2'])
-  })
-
-  it('rejects an invalid request without responding', () => {
-    const [fixture, request] = begun()
-    const reason = expect.stringMatching(/truncated/) as string
-    fixture.store.onMessage(C, { ...request, body: Uint8Array.of(3) })
-    expect([fixture.sent(), fixture.env.takeEvents()]).toMatchObject([
-      [],
-      [{ type: 'store-rejected', from: C, reason }],
-    ])
-  })
-
-  /** Returns a replica, a peer with three records that it lacks, and its request for them. */
-  function fetching(): readonly [Fixture, Fixture, Want] {
-    const [fixture, request] = begun()
-    const other = new Fixture({}, {}, 3)
-    for (let i = 0; i < 3; i++) other.store.set(`b${i}`, bytes(`${i}`))
-    other.sent()
-    let message: StoreMessage | undefined = request
-    for (let to = other; message?.tag !== STORE_TAGS.want; to = to === other ? fixture : other) {
-      to.store.onMessage(B, message as StoreMessage)
-      ;[message] = to.sent()
-    }
-    return [fixture, other, message]
+    return [result, fetched]
   }
 
-  it('requests only the missing records on retry', () => {
-    const [fixture, other, { requestId, ids }] = fetching()
-    const records = [other.storage.get('b1') as Uint8Array]
-    fixture.store.onMessage(B, { tag: STORE_TAGS.batch, requestId, records, number: 0, isLast: false }) // the rest is lost
-    fixture.pass(11_000)
-    const [again] = fixture.sent().filter(({ tag }) => tag === STORE_TAGS.want) as [Want]
-    expect([ids.length, again.ids.length]).toEqual([3, 2])
+  it('fetches exactly the records that differ, for any two sets of keys', () => {
+    const share = fc.constantFrom(0, 0.002, 0.1, 0.5, 1)
+    fc.assert(
+      fc.property(fc.nat(3000), share, share, fc.nat(), (count, ourShare, theirShare, seed) => {
+        const [ours, theirs] = [new Fixture({ fanout: 0 }), new Fixture({ fanout: 0 }, {}, 3)]
+        const rng = new Rng(seed)
+        const [onlyOurs, onlyTheirs]: [string[], string[]] = [[], []]
+        for (let i = 0; i < count; i++) {
+          const key = `k${rng.next()}-${i}`
+          const version = { stamp: { wallMs: NOW, logical: 0, node: 1 }, untilMs: 2 * NOW, value: bytes(key) }
+          const message = push(encodeRecord(applyWrite(undefined, key, version, false)).bytes)
+          const [isOurs, isTheirs] = [rng.next() / 2 ** 32 >= ourShare, rng.next() / 2 ** 32 >= theirShare]
+          if (isOurs) ours.store.onMessage(B, message)
+          if (isTheirs) theirs.store.onMessage(B, message)
+          if (isOurs !== isTheirs) (isOurs ? onlyOurs : onlyTheirs).push(key)
+        }
+        const [result, fetched] = compare(ours, theirs)
+        expect(fetched.sort()).toEqual(onlyTheirs.sort())
+        expect(result).toMatchObject({ missingLocally: onlyTheirs.length, missingRemotely: onlyOurs.length })
+        expect(result?.keys.map(({ key }) => key)).toEqual([...onlyOurs, ...onlyTheirs].sort())
+        compare(theirs, ours)
+        expect(ours.store.digest).toBe(theirs.store.digest)
+      }),
+      { numRuns: 25 },
+    )
   })
 
-  it('does not count batches whose number exceeds the number of requested records', () => {
-    const [fixture, , { requestId, ids }] = fetching()
-    const batch = { tag: STORE_TAGS.batch, requestId, records: [] }
-    fixture.store.onMessage(B, { ...batch, number: ids.length, isLast: false })
-    fixture.store.onMessage(B, { ...batch, number: 1, isLast: true }) // batch 0 is lost
-    fixture.pass(11_000)
-    expect(fixture.sent().find(({ tag }) => tag === STORE_TAGS.want)).toMatchObject({ ids })
+  it('fetches higher priorities first', () => {
+    const priorities = { 'b/': 10, 'b/old/': -1, 'z/': 5 }
+    const [ours, theirs] = [new Fixture({ fanout: 0 }, { priorities }), new Fixture({ fanout: 0 }, {}, 3)]
+    for (const key of ['a', 'b/1', 'b/old/1', 'b/z', 'c', 'z/1', 'zz']) theirs.store.set(key, bytes('1'))
+    expect(compare(ours, theirs)[1]).toEqual(['b/1', 'b/z', 'z/1', 'a', 'c', 'zz', 'b/old/1'])
   })
+})
 
-  it('responds to every known secret and to no other', () => {
-    const [oldSecret, newSecret, foreign] = [1, 2, 3].map((byte) => new Uint8Array(16).fill(byte)) as [
-      Uint8Array,
-      Uint8Array,
-      Uint8Array,
-    ]
-    const fixture = new Fixture({}, { secret: newSecret, otherSecrets: [oldSecret] })
-    fixture.store.set('a', bytes('1'))
-    fixture.sent()
-    const answersTo = (secret: Uint8Array): number => {
-      const other = new Fixture({}, { secret }, 3)
-      other.store.set('b', bytes('2'))
-      other.store.compare()
-      fixture.store.onMessage(C, other.sent().at(-1) as ReconcileRequest)
-      return fixture.sent().length
-    }
-    expect([oldSecret, newSecret, foreign].map(answersTo)).toEqual([1, 1, 0])
-    expect(fixture.env.takeEvents()).toMatchObject([
-      { from: C, reason: 'the peer uses a different reconciliation secret' },
-    ])
+describe('a large stored replica', () => {
+  it('serves reads and writes while it indexes its records, and compares afterward', () => {
+    const first = new Fixture({ fanout: 0 })
+    for (let i = 100; i < 400; i++) first.store.set(`k${i}`, new Uint8Array(100_000))
+    const reopened = new Fixture({ fanout: 0 }, { storage: first.storage }, 2)
+    const { store } = reopened
+    expect([store.isLoaded, store.size, store.digest]).toEqual([false, 300, first.store.digest])
+    for (const key of ['a', 'k100', 'k399', 'z']) store.set(key, bytes('1'))
+    const { digest } = store
+    store.onMessage(B, { tag: STORE_TAGS.summarize, requestId: 1, ranges: [], wantsHistory: false })
+    expect([store.size, reopened.read('k399'), store.session().isCaughtUp]).toEqual([302, ['1'], false])
+    expect(reopened.sent()).toEqual([{ tag: STORE_TAGS.unavailable, requestId: 1 }])
+    reopened.pass(100)
+    expect([store.isLoaded, store.size, store.digest, store.session().isCaughtUp]).toEqual([true, 302, digest, true])
   })
 })
 
 describe('limits on received records', () => {
-  const receive = ({ store }: Fixture, records: Uint8Array[]): void =>
-    store.onMessage(B, { tag: STORE_TAGS.updates, requestId: 0, isDirect: true, records })
-
-  it('apply maxRecords within one message', () => {
-    const fixture = new Fixture({ maxRecords: 2 })
-    receive(
-      fixture,
-      ['a', 'b', 'c'].map((key) => recordOf(key, 'value')),
-    )
-    expect(fixture.store.size).toBe(2)
+  it('allow four times maxKeys', () => {
+    const fixture = new Fixture({ maxKeys: 1 })
+    fixture.store.onMessage(B, push(...['a', 'b', 'c', 'd', 'e'].map((key) => recordOf(key, 'value'))))
+    expect([fixture.store.size, fixture.env.takeEvents()]).toMatchObject([4, [{ type: 'store-rejected', key: 'e' }]])
   })
 
-  it.each([
-    [4097, Number.POSITIVE_INFINITY],
-    [1, 2 ** 53],
-  ])('reject a record with %i versions that expire at %d', (length, untilMs) => {
+  it('reject a record with too many versions', () => {
     const fixture = new Fixture()
-    const versions = Array.from({ length }, (_, i) => ({
-      stamp: { wallMs: NOW, logical: 0, node: length - i },
-      untilMs,
+    const versions = Array.from({ length: 4097 }, (_, i) => ({
+      stamp: { wallMs: NOW, logical: 0, node: 4097 - i },
+      untilMs: Number.POSITIVE_INFINITY,
       value: bytes(''),
     }))
-    receive(fixture, [encodeRecord({ key: 'key', versions, seen: [] }).bytes])
+    const record = encodeRecord({ key: 'key', versions, seen: [], keepsAll: true, replacedUntilMs: 0 })
+    fixture.store.onMessage(B, push(record.bytes))
     expect([fixture.store.size, fixture.env.takeEvents().map(({ type }) => type)]).toEqual([0, ['store-rejected']])
   })
 })

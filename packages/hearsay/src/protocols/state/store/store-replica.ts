@@ -1,83 +1,94 @@
-import { toHex } from '../../../base/hex.ts'
 import { randomFloat } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
-import { HybridClock } from '../clocks/hybrid-clock.ts'
-import { wordsToBytes } from '../reconcile/words.ts'
+import { compareTimestamps, MAX_FUTURE_MS } from '../clocks/timestamp.ts'
+import { type Merged, type OnCompared, StoreAntiEntropy } from './anti-entropy.ts'
+import { Bandwidth } from './bandwidth.ts'
 import { CausalView } from './causal-view.ts'
-import type { Divergence, FetchStats, StoreComparison, ReplicaDifference } from './comparison.ts'
+import { ChangeFeed, type OnKeyChange } from './change-feed.ts'
+import type { Divergence, FetchStats, StoreComparison } from './comparison.ts'
 import { ConditionWaiters } from './condition-waiters.ts'
-import { ReplicationAcks } from './replication-acks.ts'
-import { RepairSender } from './repair-sender.ts'
-import type { StoreChange, StoreEntry, StoreWrite, WriteOptions } from './entry.ts'
+import type { StoreEntry, StoreWrite, WriteCallbacks, WriteOptions } from './entry.ts'
 import type { StoreEvent } from './events.ts'
-import { RecordValidator } from './record-validator.ts'
-import { RecordPusher } from './record-pusher.ts'
-import { hasValue } from './expiry.ts'
-import { type RecordBatch, type RecordPush, STORE_TAGS, type StoreMessage } from './messages.ts'
+import { type ObsoleteNotice, type RecordPush, STORE_TAGS, type StoreMessage } from './messages.ts'
 import { type StoreOptions, storeOptions } from './options.ts'
-import { RateLimitedSender } from './rate-limited-sender.ts'
 import { type ConflictPolicy, ConflictPolicies } from './policies.ts'
-import type { EncodedRecord } from './record.ts'
+import { PrefixMap } from './prefix-map.ts'
+import { PullRequests } from './pull-requests.ts'
+import { Quarantine } from './quarantine.ts'
+import { priorityRanges } from './range-queue.ts'
+import { RangeServer } from './range-server.ts'
+import { type EncodedRecord, hasValue, latestStamp } from './record.ts'
+import { RecordBuilder } from './record-builder.ts'
+import { RecordPusher } from './record-pusher.ts'
+import { receiveRecords } from './record-receiver.ts'
 import { type Change, RecordTable } from './record-table.ts'
-import { StoreAntiEntropy } from './anti-entropy.ts'
+import { NO_REGIONS, type RemoteRegions } from './regions.ts'
+import { ReplicationAcks } from './replication-acks.ts'
 import { CausalSession, type CausalSessionHost } from './session.ts'
-import type { RecordStorage } from './storage.ts'
+import type { RecordStorage, StorageWrite } from './storage.ts'
 import { StoreError } from './store-error.ts'
 import type { Version } from './version.ts'
-import { RepairPriority } from './repair-priority.ts'
-import { ChangeFeed } from './change-feed.ts'
-import { RecordBuilder } from './record-builder.ts'
 
-const TIMER = { period: 0, retry: 1, repairSender: 2 } as const
+const TIMER = { period: 0, comparison: 1, server: 2, pull: 3, acks: 4, load: 5, expiry: 6, flush: 7 } as const
+
+/** The bytes of records that are indexed when the store opens, and in each later step. They take 100 and 10 ms. */
+const FIRST_LOAD_BYTES = 16_777_216
+const LOAD_BYTES = 1_048_576
+/** The interval at which the deletion history settles. */
+const SETTLE_MS = 30_000
 
 /** The dependencies and per-prefix configuration of a {@link StoreReplica}. */
 export interface StoreReplicaSetup {
-  readonly storage: RecordStorage
-  /** A 16-byte secret shared by all replicas. An attacker who knows it can disrupt comparisons. */
-  readonly secret: Uint8Array
-  /** Additional secrets to accept during a key rotation. Default: none. */
-  readonly otherSecrets?: readonly Uint8Array[]
+  /** By default, the records are kept in memory. */
+  readonly storage?: RecordStorage | undefined
   /** Returns the wall-clock time in milliseconds since the Unix epoch. */
   readonly wallMs: () => number
-  /** Conflict resolution, per key prefix. Must be the same on all nodes. Default: last writer wins. */
+  /** Calls `action` once the current callback has returned, to combine writes. By default, a timer is used. */
+  readonly defer?: (action: () => void) => void
+  /** Conflict resolution, per key prefix. Should be the same on all nodes. Default: last writer wins. */
   readonly conflicts?: Readonly<Record<string, ConflictPolicy>>
-  /** Repair priority, per key prefix. A peer with a large backlog receives higher priorities first. Default: 0. */
+  /** Repair priority, per key prefix. A backlog is fetched in the order of descending priority. Default: 0. */
   readonly priorities?: Readonly<Record<string, number>>
+  /** The replicas in other regions. The sampler holds only those in this one. Default: none. */
+  readonly regions?: RemoteRegions
 }
 
 /**
  * The protocol layer for one node's replica of one store. New records are pushed to peers immediately, and missed ones
  * are repaired by anti-entropy with random peers (Demers et al., "Epidemic algorithms for replicated database
- * maintenance", PODC 1987). Each start uses a new clock id and so counts as a new writer. See README.md for guarantees
- * and limits.
+ * maintenance", PODC 1987). See README.md for guarantees and limits.
  *
  * @example
- * // key: 16 secret bytes shared by all replicas
- * const replica = new StoreReplica(env, sampler, { storage: new MemoryStorage(), secret: key, wallMs: Date.now })
+ * const replica = new StoreReplica(env, sampler, { wallMs: Date.now })
  */
 export class StoreReplica implements Layer<StoreMessage> {
+  readonly options: StoreOptions
   readonly #env: Env<StoreMessage>
   readonly #wallMs: () => number
-  readonly #options: StoreOptions
   readonly #policies: ConflictPolicies
-  readonly #clock: HybridClock
   readonly #records: RecordTable
+  readonly #quarantine: Quarantine
   readonly #view: CausalView
   readonly #builder: RecordBuilder
   readonly #changeFeed: ChangeFeed
-  readonly #sender: RateLimitedSender
-  readonly #repairSender: RepairSender
+  readonly #bandwidth: Bandwidth
   readonly #pusher: RecordPusher
-  readonly #validator: RecordValidator
+  readonly #acks: ReplicationAcks
+  readonly #pulls: PullRequests
+  readonly #server: RangeServer
   readonly #antiEntropy: StoreAntiEntropy
   readonly #conditions = new ConditionWaiters()
-  readonly #acks = new ReplicationAcks()
+  /** The action that the flush timer runs, if the setup has no `defer`. */
+  #deferred = (): void => {}
+  #settledAt: number
+  #isExpiring = false
+  #isLeaving = false
 
   /**
+   * @param sampler - The other replicas in this node's region.
    * @throws {OptionError} If an option is invalid.
-   * @throws {RangeError} If the secret is not 16 bytes long.
    */
   constructor(
     env: Env<StoreMessage>,
@@ -85,58 +96,47 @@ export class StoreReplica implements Layer<StoreMessage> {
     setup: StoreReplicaSetup,
     options: Partial<StoreOptions> = {},
   ) {
-    this.#env = env
-    this.#options = storeOptions(options)
-    this.#policies = new ConflictPolicies(setup.conflicts ?? {})
-    const { storage, secret, otherSecrets = [] } = setup
+    const { storage, conflicts = {}, priorities = {}, regions = NO_REGIONS } = setup
     const wallMs = (): number => Math.max(0, Math.floor(setup.wallMs())) // times are unsigned on the wire
-    const { maxAheadMs, dormantMs, causalMs, bytesPerSecond, fanout } = this.#options
-    this.#wallMs = wallMs
-    const newClock = (): HybridClock => new HybridClock(wallMs, { node: env.random(), maxAheadMs })
-    this.#clock = newClock()
+    const random = (): number => env.random()
     const onDamage = (key: string, reason: string): void => this.#reject(env.self, key, reason)
-    this.#records = new RecordTable(storage, { wallMs, dormantMs, onDamage })
-    const dependentKeys = this.#records.load()
-    this.#view = new CausalView(this.#records, { wallMs, causalMs }, dependentKeys)
-    this.#builder = new RecordBuilder({
-      records: this.#records,
-      view: this.#view,
-      policies: this.#policies,
-      options: this.#options,
-      clock: this.#clock,
-      newClock,
+    const onInvalidMessage = (from: PeerId, reason: string): void => this.#reject(from, undefined, reason)
+    this.options = storeOptions(options)
+    const { tombstoneMs, causalMs, maxClockSkewMs, fanout } = this.options
+    const records = new RecordTable({ storage, tombstoneMs, onDamage })
+    const bandwidth = new Bandwidth(env, regions, this.options)
+    const view = new CausalView(records, { wallMs, causalMs, maxClockSkewMs })
+    const policies = new ConflictPolicies(conflicts)
+    const priorityOf = new PrefixMap(priorities)
+    this.#env = env
+    this.#wallMs = wallMs
+    this.#records = records
+    this.#bandwidth = bandwidth
+    this.#view = view
+    this.#policies = policies
+    this.#settledAt = env.now()
+    this.#quarantine = new Quarantine(records.storage)
+    this.#builder = new RecordBuilder({ records, view, policies, options: this.options, wallMs, random })
+    this.#changeFeed = new ChangeFeed(random)
+    this.#pulls = new PullRequests(env, bandwidth, TIMER.pull)
+    this.#acks = new ReplicationAcks(env, {
+      timer: TIMER.acks,
+      peers: () => [...sampler.neighbors, ...regions.remotePeers],
+      requestPull: (peer, callback) => this.requestPull(peer, callback),
     })
-    this.#changeFeed = new ChangeFeed(() => env.random())
-    for (const key of this.#records.keys('')) this.#changeFeed.onChange(key)
-    this.#sender = new RateLimitedSender(env, bytesPerSecond)
-    this.#repairSender = new RepairSender(
-      env,
-      TIMER.repairSender,
-      new RepairPriority(this.#records, setup.priorities ?? {}),
-      this.#sender,
-    )
-    this.#pusher = new RecordPusher(env, { sampler, sender: this.#sender, acks: this.#acks, fanout })
-    this.#validator = new RecordValidator(this.#records, this.#policies, this.#options, {
-      wallMs,
-      maxTimestampMs: () => this.#clock.maxTimestampMs,
-      onRejected: (from, key, reason) => this.#reject(from, key, reason),
+    this.#pusher = new RecordPusher(env, {
+      ...{ sampler, regions, bandwidth, fanout, acks: this.#acks },
+      isUrgent: (key) => (priorityOf.of(key) ?? 0) > 0,
+      defer: setup.defer ?? ((action) => this.#deferByTimer(action)),
     })
-    this.#antiEntropy = new StoreAntiEntropy(env, sampler, [secret, ...otherSecrets], {
-      records: this.#records,
-      sender: this.#sender,
-      acks: this.#acks,
-      timer: TIMER.retry,
-      dormantMs,
-      wallMs,
-      maxTimestampMs: () => this.#clock.maxTimestampMs,
-      onStaleRecords: (records) => this.#forget(records),
-      onInvalidMessage: (from, reason) => this.#reject(from, undefined, reason),
+    this.#server = new RangeServer(env, { records, bandwidth, timer: TIMER.server, wallMs, onInvalidMessage })
+    this.#antiEntropy = new StoreAntiEntropy(env, {
+      ...{ records, sampler, regions, bandwidth, wallMs, onInvalidMessage },
+      priorities: priorityRanges(priorities),
+      timer: TIMER.comparison,
+      merge: (from, received) => this.#merge(from, received),
+      onPeerClock: (peer, theirsMs, ageMs) => this.#checkClock(peer, theirsMs, ageMs),
     })
-  }
-
-  /** Replaces the reconciliation secrets. */
-  rotateSecrets({ secret, otherSecrets = [] }: Pick<StoreReplicaSetup, 'secret' | 'otherSecrets'>): void {
-    this.#antiEntropy.setSecrets([secret, ...otherSecrets])
   }
 
   /** A number that increases with every change to this replica. */
@@ -146,7 +146,24 @@ export class StoreReplica implements Layer<StoreMessage> {
 
   /** The number of keys that have a value. */
   get size(): number {
-    return this.#records.liveCount
+    return this.#records.totals.live
+  }
+
+  /** The number of deleted or expired keys that are still remembered. */
+  get tombstones(): number {
+    const { count, live } = this.#records.totals
+    return count - live
+  }
+
+  /** A hex digest that is equal on all replicas with the same records. */
+  get digest(): string {
+    const { count, sum } = this.#records.totals
+    return (count % 0x1000).toString(16).padStart(3, '0') + sum.toString(16).padStart(13, '0')
+  }
+
+  /** False while a large store is indexing its records. It already serves reads and writes, but does not compare. */
+  get isLoaded(): boolean {
+    return this.#records.index.isLoaded
   }
 
   /** The last completed comparison. */
@@ -159,28 +176,9 @@ export class StoreReplica implements Layer<StoreMessage> {
     return this.#antiEntropy.fetched
   }
 
-  /** Starts a comparison with a random peer now, without waiting for the next period. */
-  compare(): void {
-    this.#antiEntropy.restart()
-  }
-
-  /**
-   * Compares with one peer as soon as possible. `callback` gets the difference, or undefined if the peer does not
-   * respond.
-   */
-  compareWith(peer: PeerId, callback: (difference: ReplicaDifference | undefined) => void): void {
-    this.#antiEntropy.compareWith(peer, callback)
-  }
-
   /** The peers whose replicas differed at the last comparison. */
   get divergences(): readonly Divergence[] {
     return this.#antiEntropy.divergences
-  }
-
-  /** A hex digest that is equal on all replicas with the same records. */
-  get digest(): string {
-    const { set } = this.#records
-    return toHex(wordsToBytes(set.sum(0, set.size)))
   }
 
   /** Reads a key from this replica. @throws {StoreError} `ERR_CORRUPT`. */
@@ -191,11 +189,16 @@ export class StoreReplica implements Layer<StoreMessage> {
 
   /** Yields the entries whose keys start with `prefix`, in key order. Corrupt records are skipped. */
   *entries(prefix = ''): Generator<[key: string, entry: StoreEntry]> {
-    for (const key of [...this.#records.keys(prefix)]) {
+    for (const key of this.#records.keys(prefix)) {
       const record = this.#records.read(key)
       const entry = record && this.#entryOf(record)
       if (entry !== undefined) yield [key, entry]
     }
+  }
+
+  /** Yields the keys that start with `prefix` and have a value or a tombstone, in order. */
+  keys(prefix: string): Iterable<string> {
+    return this.#records.keys(prefix)
   }
 
   /**
@@ -204,30 +207,20 @@ export class StoreReplica implements Layer<StoreMessage> {
    * @throws {StoreError | RangeError} If the write or its `ttlMs` is invalid. Nothing is written.
    */
   set(key: string, value: Uint8Array, options: WriteOptions = {}, onDurable?: () => void): void {
-    this.batch([{ ...options, key, value }], onDurable)
+    this.batch([{ ...options, key, value }], { onDurable })
   }
 
   /** Writes a tombstone for a key, even if this replica does not have the key. Otherwise like {@link set}. */
   delete(key: string, onDurable?: () => void): void {
-    this.batch([{ key, value: undefined }], onDurable)
+    this.batch([{ key, value: undefined }], { onDurable })
   }
 
   /**
    * Applies several writes, atomically on this node. Peers receive the records one by one. Otherwise like {@link set}.
    */
-  batch(writes: readonly StoreWrite[], onDurable?: () => void): void {
-    this.#commitLocal(this.#builder.buildChanges(writes), onDurable)
-  }
-
-  /**
-   * Waits until `others` peers have durably stored the given writes or newer versions. If called from within
-   * `onDurable`, the push requests acknowledgments. Otherwise the wait relies on later comparisons.
-   * @param keys - The keys of writes that are durable locally.
-   * @param callback - Called at most once.
-   * @returns A function that cancels the wait.
-   */
-  whenReplicated(keys: readonly string[], others: number, callback: () => void): () => void {
-    return this.#acks.wait(keys, others, callback)
+  batch(writes: readonly StoreWrite[], callbacks: WriteCallbacks = {}): void {
+    this.#makeRoom(writes.length)
+    this.#commitLocal(this.#builder.buildChanges(writes), callbacks)
   }
 
   /**
@@ -241,69 +234,179 @@ export class StoreReplica implements Layer<StoreMessage> {
 
   /**
    * Calls `onChange` for each change to a key under `prefix`, once the change is durable locally.
-   * @param since - A {@link version}. The latest change of each key changed since then is replayed synchronously. If
-   *   the version came from another process, all keys are replayed.
    * @returns A function that stops watching.
    */
-  watch(prefix: string, onChange: (change: StoreChange) => void, since?: number): () => void {
-    const callback = (key: string, version: number): void => {
-      const record = this.#records.read(key)
-      onChange({ key, entry: record && this.#entryOf(record), version })
-    }
-    return this.#changeFeed.watch(prefix, callback, since)
+  watch(prefix: string, onChange: OnKeyChange): () => void {
+    return this.#changeFeed.watch(prefix, onChange)
   }
 
   /**
-   * Records that a peer sent or requested a fragment of a large message, so that pending requests to it do not time
-   * out.
+   * Returns the keys under `prefix` that have changed after a {@link version}, each with the version of its latest change.
+   * Returns undefined if that version is too old, or came from another process.
    */
-  onPeerActivity(from: PeerId): void {
-    this.#antiEntropy.onPeerActivity(from)
+  changedSince(prefix: string, version: number): Map<string, number> | undefined {
+    return this.#changeFeed.changedSince(prefix, version)
+  }
+
+  /** The number of records in the quarantine. */
+  get quarantineSize(): number {
+    return this.#quarantine.size
+  }
+
+  /** Yields the quarantined keys under `prefix` in order, each with its entry, or undefined if that has expired. */
+  *quarantined(prefix: string): Generator<[key: string, entry: StoreEntry | undefined]> {
+    for (const key of this.#quarantine.keys(prefix)) {
+      const record = this.#quarantine.read(key)
+      yield [key, record && this.#entryOf(record)]
+    }
+  }
+
+  /**
+   * Removes keys from the quarantine, and applies some writes in the same transaction.
+   * @param keys - Distinct keys that are in the quarantine.
+   * @throws {StoreError | RangeError} If a write is invalid. Nothing is changed.
+   */
+  releaseQuarantined(keys: readonly string[], writes: readonly StoreWrite[], callbacks: WriteCallbacks): void {
+    const changes = this.#builder.buildChanges(writes)
+    const rows = keys.map((key) => this.#quarantine.remove(key))
+    this.#commitLocal(changes, callbacks, rows)
+  }
+
+  /** Compares with one peer as soon as possible, and fetches what this replica lacks. */
+  compareWith(peer: PeerId, callback: OnCompared, options: { readonly listsKeys?: boolean } = {}): void {
+    this.#antiEntropy.compareWith(peer, callback, options.listsKeys)
+  }
+
+  /**
+   * Asks a peer to fetch what it lacks. `callback` gets true once the peer has durably stored all earlier writes, and
+   * false if it does not respond, rejects a record, or is about to leave.
+   */
+  requestPull(peer: PeerId, callback: (isStored: boolean) => void): void {
+    this.#records.whenFlushed(() => {
+      this.#pusher.flush()
+      this.#pulls.request(peer, callback)
+    })
+  }
+
+  /** Stops confirming to peers that their writes are stored, because this replica is about to go away. */
+  leave(): void {
+    this.#isLeaving = true
+  }
+
+  /** Ends all requests to a peer that has failed or closed the store, or whose connection has broken. */
+  onPeerLost(peer: PeerId): void {
+    this.#pusher.onPeerLost(peer)
+    this.#server.onPeerLost(peer)
+    this.#antiEntropy.onPeerLost(peer)
+    this.#pulls.onPeerLost(peer)
   }
 
   start(): void {
-    this.#env.setTimer(randomFloat(() => this.#env.random()) * this.#options.periodMs, TIMER.period, 0)
+    this.#load(FIRST_LOAD_BYTES)
+    this.#expire()
+    this.#env.setTimer(randomFloat(() => this.#env.random()) * this.options.periodMs, TIMER.period, 0)
   }
 
   onTimer(kind: number, key: number): void {
-    if (kind === TIMER.repairSender) this.#repairSender.onTimer()
-    else if (kind === TIMER.retry) this.#antiEntropy.onTimer(key)
-    else {
-      this.#env.setTimer(this.#options.periodMs, TIMER.period, 0)
-      this.#expire()
-      this.#antiEntropy.begin()
+    switch (kind) {
+      case TIMER.comparison:
+        return this.#antiEntropy.onTimer(key)
+      case TIMER.server:
+        return this.#server.onTimer()
+      case TIMER.pull:
+        return this.#pulls.onTimer(key)
+      case TIMER.acks:
+        return this.#acks.onTimer()
+      case TIMER.load:
+        return this.#load(LOAD_BYTES)
+      case TIMER.flush:
+        return this.#deferred()
+      case TIMER.expiry:
+        this.#isExpiring = false
+        return this.#expire()
+      default:
+        return this.#onPeriod()
     }
   }
 
   onMessage(from: PeerId, message: StoreMessage): void {
-    if (message.tag === STORE_TAGS.response || message.tag === STORE_TAGS.batch) this.#antiEntropy.onPeerActivity(from)
     switch (message.tag) {
-      case STORE_TAGS.updates:
+      case STORE_TAGS.push:
         return this.#onPush(from, message)
-      case STORE_TAGS.writeAck:
-        return this.#acks.onAck(from, message.requestId)
-      case STORE_TAGS.request:
-        this.#expire() // expires records first, so that both replicas compare as of the current time
-        return this.#antiEntropy.onReconcileRequest(from, message)
-      case STORE_TAGS.response:
-        return this.#antiEntropy.onReconcileResponse(from, message)
-      case STORE_TAGS.want:
-        return this.#repairSender.onFetchRequest(from, message)
+      case STORE_TAGS.pushAck:
+        this.#pusher.onAck(from, message.requestId)
+        return message.isStored ? this.#acks.onAck(from, message.requestId) : undefined
+      case STORE_TAGS.summarize:
+      case STORE_TAGS.fetch:
+        this.#expire() // so that both replicas compare as of the current time
+        this.#pulls.onActivity(from)
+        return this.#server.onRequest(from, message)
+      case STORE_TAGS.pull:
+        return this.#onPullRequest(from, message.requestId)
+      case STORE_TAGS.pulled:
+        return this.#pulls.onPulled(from, message)
+      case STORE_TAGS.obsolete:
+        return this.#onObsolete(message)
       default:
-        return this.#onBatch(from, message)
+        this.#expire()
+        return this.#antiEntropy.onResponse(from, message)
     }
   }
 
   onEvent(): void {}
 
+  #load(budget: number): void {
+    this.#records.load(budget, (record) => this.#view.load(record))
+    if (!this.isLoaded) return void this.#env.setTimer(1, TIMER.load, 0)
+    this.#view.finishLoading()
+    this.#antiEntropy.onLoaded()
+    this.#conditions.check()
+  }
+
+  #onPeriod(): void {
+    const now = this.#env.now()
+    this.#env.setTimer(this.options.periodMs, TIMER.period, 0)
+    if (now - this.#settledAt >= Math.min(SETTLE_MS, this.options.tombstoneMs / 4) && !this.#antiEntropy.hasBacklog) {
+      this.#settledAt = now
+      this.#records.history.settle()
+      this.#records.write([], () => {})
+    }
+    this.#view.onTime()
+    this.#expire()
+    this.#conditions.check()
+    this.#antiEntropy.onPeriod()
+  }
+
+  /** Expires values and purges tombstones, in steps if there are many. */
+  #expire(): void {
+    const nowMs = this.#wallMs()
+    if (this.#isExpiring || !this.#records.index.hasDue(nowMs)) return
+    this.#commit(this.#records.expire(nowMs))
+    this.#isExpiring = this.#records.index.hasDue(nowMs)
+    if (this.#isExpiring) this.#env.setTimer(1, TIMER.expiry, 0)
+  }
+
+  /** Expires values early if the store is full, because only live keys count toward the limit. */
+  #makeRoom(keys: number): void {
+    const records = this.#records
+    if (this.size + keys <= this.options.maxKeys) return
+    const nowMs = this.#wallMs()
+    while (this.size + keys > this.options.maxKeys && records.index.hasDue(nowMs)) this.#commit(records.expire(nowMs))
+  }
+
+  #deferByTimer(action: () => void): void {
+    this.#deferred = action
+    this.#env.setTimer(0, TIMER.flush, 0)
+  }
+
   #entryOf(record: EncodedRecord): StoreEntry | undefined {
-    const { key, seen } = record
     const now = this.#wallMs()
     const live = this.#observedVersions(record).filter(({ value, untilMs }) => value !== undefined && untilMs > now)
     const [first] = live
     if (first === undefined) return undefined
-    const values = live.flatMap(({ value }) => value ?? [])
-    return { values: this.#policies.shown(key, values), stamp: first.stamp, seen }
+    const values = live.map(({ value }) => new Uint8Array(value as Uint8Array)) // the caller may modify its copy
+    const { stamp, untilMs } = first
+    return { values: this.#policies.shown(record.key, values), stamp, untilMs, seen: record.seen }
   }
 
   /** Returns the record, or throws `ERR_CORRUPT` if it is missing because it is corrupt. */
@@ -316,69 +419,98 @@ export class StoreReplica implements Layer<StoreMessage> {
   #sessionHost(): CausalSessionHost {
     return {
       view: this.#view,
-      maxTimestampMs: () => this.#clock.maxTimestampMs,
+      maxTimestampMs: () => this.#wallMs() + MAX_FUTURE_MS,
       keys: (prefix) => this.#records.keys(prefix),
       read: (key) => this.#assertIntact(key, this.#view.read(key)),
       entryOf: (record) => this.#entryOf(record),
       observedVersions: (record) => this.#observedVersions(record),
-      keepsAll: (key) => this.#policies.retentionOf(key) === 'all',
-      buildChanges: (writes, dependencies) => this.#builder.buildSessionChanges(writes, dependencies),
-      keep: (changes, onDurable) => this.#commitLocal(changes, onDurable),
+      keepsAll: (key) => this.#policies.keepsAll(key),
+      buildChanges: (writes, dependencies) => {
+        this.#makeRoom(writes.length)
+        return this.#builder.buildSessionChanges(writes, dependencies)
+      },
+      commit: (changes, callbacks) => this.#commitLocal(changes, callbacks),
       once: (condition, callback) => this.#conditions.once(condition, callback),
     }
   }
 
   #observedVersions({ key, versions }: EncodedRecord): readonly Version[] {
-    return this.#policies.retentionOf(key) === 'all' ? versions : versions.slice(0, 1)
+    return versions.length === 1 || this.#policies.keepsAll(key) ? versions : versions.slice(0, 1)
   }
 
-  #commitLocal(changes: readonly Change[], onDurable?: () => void): void {
-    this.#commit(changes, () => {
-      onDurable?.() // lets the caller register for acknowledgments before the push
-      this.#pusher.publish(changes)
-    })
+  #commitLocal(changes: readonly Change[], { onDurable, replication }: WriteCallbacks, rows?: StorageWrite[]): void {
+    const publish = (): void => {
+      const waiter = replication && this.#acks.wait(replication.others, replication.onReplicated)
+      if (waiter !== undefined) replication?.onWaiting(() => this.#acks.cancel(waiter))
+      this.#pusher.publish(recordsOf(changes), waiter)
+      onDurable?.()
+    }
+    this.#commit(changes, publish, rows)
   }
 
-  #expire(): void {
-    this.#view.onTime()
-    this.#commit(this.#records.expire())
-    this.#conditions.check()
-  }
-
-  #forget(records: readonly EncodedRecord[]): void {
-    if (records.length === 0) return
-    this.#commit(records.map((before) => ({ key: before.key, before, after: undefined })))
-    this.#emit({ type: 'store-resynced', keys: records.map(({ key }) => key) })
-  }
-
-  #commit(changes: readonly Change[], onDurable: () => void = () => {}): void {
-    if (changes.length === 0) return this.#records.whenFlushed(onDurable)
+  #commit(changes: readonly Change[], onDurable?: () => void, rows: StorageWrite[] = []): void {
+    if (this.#quarantine.size > 0 && rows.length === 0) this.#dropReplacedFromQuarantine(changes, rows)
     this.#view.onChanges(changes)
-    this.#records.write(changes, () => {
-      for (const { key, before, after } of changes) {
-        if ([before, after].some((record) => record !== undefined && hasValue(record))) this.#changeFeed.onChange(key)
-        if (after === undefined) this.#changeFeed.forget(key)
-      }
-      onDurable()
-    })
+    const notify = (): void => {
+      for (const { key, before, after } of changes)
+        if ((after !== undefined && hasValue(after)) || (before !== undefined && hasValue(before)))
+          this.#changeFeed.onChange(key)
+      onDurable?.()
+    }
+    this.#records.write(changes, notify, rows)
     this.#conditions.check()
   }
 
-  #onPush(from: PeerId, { requestId, isDirect, records }: RecordPush): void {
-    const unseen = records.filter((record) => !this.#records.holds(record))
-    if (unseen.length === 0 && requestId === 0) return
-    const { rejected } = this.#validator
-    const changes = this.#validator.changedRecords(from, unseen)
-    const isComplete = this.#validator.rejected === rejected
-    this.#commit(changes, () => {
-      if (!isDirect) this.#pusher.forward(changes)
-      if (requestId !== 0 && isComplete) this.#sender.send(from, { tag: STORE_TAGS.writeAck, requestId })
+  /** A later write to a key would have replaced its quarantined record anyway. */
+  #dropReplacedFromQuarantine(changes: readonly Change[], rows: StorageWrite[]): void {
+    for (const { key, after } of changes) {
+      const held = this.#quarantine.read(key)
+      if (after === undefined || held === undefined || held.keepsAll) continue
+      if (compareTimestamps(latestStamp(after), latestStamp(held)) >= 0) rows.push(this.#quarantine.remove(key))
+    }
+  }
+
+  /** Merges a peer's records, and tells the peer which of them are obsolete. */
+  #merge(from: PeerId, records: readonly Uint8Array[]): Merged {
+    const limits = { nowMs: this.#wallMs(), maxKeys: this.options.maxKeys }
+    const { received, changes, obsolete, rejected } = receiveRecords(this.#records, records, limits)
+    for (const { key, reason } of rejected) this.#reject(from, key, reason)
+    if (obsolete.length > 0)
+      this.#bandwidth.send(from, { tag: STORE_TAGS.obsolete, keys: obsolete.map(({ key, id }) => ({ key, id })) })
+    this.#commit(changes)
+    return { received, changed: recordsOf(changes), isComplete: rejected.length === 0 }
+  }
+
+  #onPush(from: PeerId, { requestId, forwarding, records }: RecordPush): void {
+    const { changed, isComplete } = this.#merge(from, records)
+    this.#pusher.forward(changed, forwarding)
+    if (requestId === 0) return
+    this.#records.whenFlushed(() => {
+      this.#bandwidth.send(from, { tag: STORE_TAGS.pushAck, requestId, isStored: isComplete && !this.#isLeaving })
     })
   }
 
-  #onBatch(from: PeerId, batch: RecordBatch): void {
-    const changes = this.#validator.changedRecords(from, batch.records)
-    this.#commit(changes, () => this.#antiEntropy.onBatch(batch, changes))
+  #onPullRequest(from: PeerId, requestId: number): void {
+    const respond = (isComplete: boolean): void =>
+      void this.#bandwidth.send(from, { tag: STORE_TAGS.pulled, requestId, isStored: isComplete && !this.#isLeaving })
+    if (this.#isLeaving || !this.isLoaded) respond(false)
+    else this.compareWith(from, (difference) => respond(difference?.isComplete === true))
+  }
+
+  #onObsolete({ keys }: ObsoleteNotice): void {
+    const changes = [...new Map(keys.map(({ key, id }) => [key, id]))].flatMap(([key, id]) => {
+      const before = this.#records.read(key)
+      return before?.id === id ? { key, before, after: undefined } : []
+    })
+    if (changes.length === 0) return
+    const rows = changes.map(({ before }) => this.#quarantine.add(before))
+    this.#commit(changes, undefined, rows)
+    this.#emit({ type: 'store-quarantined', keys: changes.map(({ key }) => key) })
+  }
+
+  #checkClock(peer: PeerId, theirsMs: number, ageMs: number): void {
+    const skewMs = theirsMs - this.#wallMs()
+    if (Math.abs(skewMs) > this.options.maxClockSkewMs + ageMs) this.#emit({ type: 'store-clock-skew', peer, skewMs })
   }
 
   #reject(from: PeerId, key: string | undefined, reason: string): void {
@@ -388,4 +520,10 @@ export class StoreReplica implements Layer<StoreMessage> {
   #emit(event: StoreEvent): void {
     this.#env.emit(event)
   }
+}
+
+function recordsOf(changes: readonly Change[]): EncodedRecord[] {
+  const records: EncodedRecord[] = []
+  for (const { after } of changes) if (after !== undefined) records.push(after)
+  return records
 }

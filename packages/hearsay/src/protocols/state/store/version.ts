@@ -5,18 +5,17 @@ import type { CausalDependency } from './dependencies.ts'
 /** One write to a key: a value or a tombstone. */
 export interface Version {
   readonly stamp: HybridTimestamp
-  /** When the value expires or the tombstone becomes dormant, in milliseconds since the Unix epoch, or Infinity. */
+  /** When the value expires, in milliseconds since the Unix epoch. Infinity if it does not, and for a deletion. */
   readonly untilMs: number
   /** Undefined for a tombstone, including that of an expired value. */
   readonly value: Uint8Array | undefined
   /** Present if the write was made through a session or replaced such a write. */
-  readonly dependencies?: readonly CausalDependency[]
+  readonly dependencies?: readonly CausalDependency[] | undefined
 }
 
 /**
  * The deterministic order of a key's versions. Returns a positive number if `a` wins. The later timestamp wins.
- * Timestamps are equal only for the same write, which may reappear as a reactivated tombstone or without its expired
- * value.
+ * Timestamps are equal only for the same write, which may reappear without its expired value.
  */
 export function compareVersions(a: Version, b: Version): number {
   const byStamp = compareTimestamps(a.stamp, b.stamp)

@@ -1,10 +1,14 @@
+import type { PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { StoreEvent } from '../store/events.ts'
 
-/** Emitted when a store has synced with a peer, or no peer has it open. */
-export interface StoreReadyEvent extends LayerEvent {
-  readonly type: 'store-ready'
+/** Emitted when a peer has opened a store with other settings. */
+export interface StoreSettingsEvent extends LayerEvent {
+  readonly type: 'store-settings'
+  readonly peer: PeerId
+  /** Describes the settings that differ. */
+  readonly difference: string
 }
 
-/** A store's event, tagged with the store's name. The name is empty if it could not be determined. */
-export type StoreMultiplexerEvent = (StoreEvent | StoreReadyEvent) & { readonly store: string }
+/** A store's event, tagged with the store's name. */
+export type StoreMultiplexerEvent = (StoreEvent | StoreSettingsEvent) & { readonly store: string }

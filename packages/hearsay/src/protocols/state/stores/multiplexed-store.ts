@@ -1,9 +1,19 @@
+import { sampleItems } from '../../../base/rng.ts'
 import { sha256 } from '../../../base/sha256.ts'
 import { SipHash } from '../../../base/siphash.ts'
+import { hashText } from '../../../base/text-hash.ts'
 import { encodeUtf8 } from '../../../base/utf8.ts'
-import type { StoreReplica } from '../store/store-replica.ts'
-import type { CatchUpTracker } from './catch-up-tracker.ts'
-import type { StorePeers } from './store-peers.ts'
+import type { Env, PeerId } from '../../../core/env.ts'
+import type { PeerDiscovery } from '../../../core/ports.ts'
+import type { StoreOptions } from '../store/options.ts'
+import { StoreReplica, type StoreReplicaSetup } from '../store/store-replica.ts'
+import { CatchUp } from './catch-up.ts'
+import type { StoreSettingsEvent } from './events.ts'
+import { Handover } from './handover.ts'
+import { type Addressed, MAX_LISTED_PEERS, REPLICA_STATUS, type StoreHello, STORES_TAGS } from './messages.ts'
+import { PeerSearch } from './peer-search.ts'
+import { recordsIn, StoreEnv } from './store-env.ts'
+import { hasStatus, type StoreMembers, type StorePeer, StorePeers } from './store-peers.ts'
 
 const HASH = new SipHash(new Uint8Array(16))
 
@@ -12,24 +22,257 @@ export function storeWireId(name: string): number {
   return HASH.hash48(encodeUtf8(name))
 }
 
-/** Returns the rendezvous key under which the nodes that have a store open find each other. */
-export function rendezvousKey(name: string): Uint8Array {
-  return sha256(encodeUtf8(`store ${name}`))
+/** The dependencies of a `StoreMultiplexer`. */
+export interface StoreMultiplexerPorts {
+  /** Finds the peers that have the same store open. */
+  readonly rendezvous: PeerDiscovery
+  readonly members: StoreMembers
+  /** This node's instance id. */
+  readonly instance: number
+  /** Returns whether this node has joined its cluster, or knows that it is the first member. */
+  readonly hasJoined: () => boolean
 }
 
-/** The number of records that a store has sent and received. */
-export interface StoreTraffic {
-  recordsSent: number
-  recordsReceived: number
+/** The configuration of a {@link MultiplexedStore}. */
+export interface MultiplexedStoreSetup extends Omit<StoreReplicaSetup, 'regions'> {
+  /** The name of the codec of the values, which peers compare with theirs. */
+  readonly codec?: string | undefined
 }
 
-/** The multiplexer's entry for one open store: its replica, peers and traffic counters. */
-export interface MultiplexedStore {
-  readonly id: number
+/** The timer kind of a tick. Lower kinds are the replica's. */
+const TICK_TIMER = 16
+/** The interval at which a catch-up or handover is retried. */
+const TICK_MS = 250
+/** The interval at which a hello is repeated until the peer responds. */
+const HELLO_RETRY_MS = 3000
+/** A longer setting is replaced by its hash. */
+const MAX_SETTING_LENGTH = 200
+
+/** One open store of a node: its replica, the discovery of its peers, and its first and last sync with them. */
+export class MultiplexedStore {
   readonly name: string
-  readonly store: StoreReplica
+  readonly wireId: number
+  /** The key under which the nodes that have the store open find each other. */
+  readonly interest: Uint8Array
+  readonly replica: StoreReplica
   readonly peers: StorePeers
-  readonly traffic: StoreTraffic
-  /** Set until the store has caught up. */
-  catchUp: CatchUpTracker | undefined
+  recordsReceived = 0
+  /** The part of `recordsReceived` that came from other regions. */
+  crossRegionRecords = 0
+  readonly #env: StoreEnv
+  readonly #ports: StoreMultiplexerPorts
+  readonly #settings: readonly string[]
+  #status: number
+  /** Undefined until the node has joined its cluster. */
+  #search: PeerSearch | undefined
+  #catchUp: { readonly task: CatchUp; readonly callbacks: (() => void)[] } | undefined
+  #handover: Handover | undefined
+  #isTicking = false
+
+  /** @param id - Unique among the stores that the node has ever opened. @throws {OptionError} */
+  constructor(
+    env: Env,
+    ports: StoreMultiplexerPorts,
+    { name, id }: { readonly name: string; readonly id: number },
+    setup: MultiplexedStoreSetup,
+    options: Partial<StoreOptions>,
+  ) {
+    this.name = name
+    this.wireId = storeWireId(name)
+    this.interest = sha256(encodeUtf8(`store ${name}`))
+    this.#ports = ports
+    this.#status = REPLICA_STATUS.catchingUp + (setup.storage === undefined ? 0 : REPLICA_STATUS.durable)
+    this.#env = new StoreEnv(env, { name, id, header: () => ({ store: this.wireId, status: this.#status }) })
+    this.peers = new StorePeers(ports.members, {
+      location: ports.members.locationOf(env.self),
+      instance: ports.instance,
+      random: () => env.random(),
+      isCatchingUp: () => (this.#status & REPLICA_STATUS.catchingUp) !== 0,
+    })
+    this.replica = new StoreReplica(this.#env, this.peers, { ...setup, regions: this.peers }, options)
+    this.#settings = sharedSettings(setup, this.replica.options)
+  }
+
+  get recordsSent(): number {
+    return this.#env.recordsSent
+  }
+
+  /** Whether the search for peers is over, so that no further replica is expected to appear. */
+  isSearchOver(): boolean {
+    return this.#search?.isOver === true
+  }
+
+  start(): void {
+    this.replica.start()
+    this.#ports.rendezvous.register(this.interest)
+    this.catchUp(() => this.#setStatus(this.#status & ~REPLICA_STATUS.catchingUp))
+  }
+
+  /** Syncs with a peer. `callback` is called when that is done, or when no peer has the store open. */
+  catchUp(callback: () => void): void {
+    if (this.#catchUp !== undefined) return void this.#catchUp.callbacks.push(callback)
+    const callbacks = [callback]
+    const task = new CatchUp(this, () => {
+      this.#catchUp = undefined
+      for (const done of callbacks) done()
+    })
+    this.#catchUp = { task, callbacks }
+    this.findPeers()
+  }
+
+  /**
+   * Hands all records over to a peer. From now on, this replica confirms nothing to its peers.
+   * @param callback - Called with true when a peer has confirmed, or with false if no peer can.
+   */
+  handOver(callback: (isConfirmed: boolean) => void): void {
+    this.replica.leave()
+    this.#setStatus(this.#status | REPLICA_STATUS.leaving)
+    this.#handover = new Handover(this, (this.#status & REPLICA_STATUS.durable) !== 0, (isConfirmed) => {
+      this.#handover = undefined
+      callback(isConfirmed)
+    })
+    this.findPeers()
+  }
+
+  /** Starts a new search for peers. Must be called when the node has joined its cluster. */
+  findPeers(): void {
+    const { members, hasJoined } = this.#ports
+    if (hasJoined()) this.#search = new PeerSearch(this.#env, members, (member) => this.#sendHello(member, true, []))
+    this.#ports.rendezvous.lookup(this.interest)
+    this.#advance()
+  }
+
+  /** Tells the peers that the store is closed. */
+  close(): void {
+    this.#ports.rendezvous.leave(this.interest)
+    for (const { id } of this.peers.live) this.#env.send(id, { tag: STORES_TAGS.closed })
+  }
+
+  /** Greets members that are said to have the store open. */
+  onPeersFound(found: readonly PeerId[]): void {
+    for (const id of found) {
+      if (!this.#ports.members.includes(id) || this.peers.get(id) !== undefined) continue
+      const peer = this.peers.add(id, false)
+      if (peer !== undefined) this.#greet(peer)
+    }
+    this.#advance()
+  }
+
+  /** A known peer that joins has restarted or was partitioned, so its status is no longer known. */
+  onMemberJoined(id: PeerId): void {
+    if (this.peers.get(id) === undefined) return
+    this.peers.remove(id)
+    this.onPeersFound([id])
+  }
+
+  onMemberGone(id: PeerId): void {
+    const peer = this.peers.get(id)
+    if (peer !== undefined && hasStatus(peer, 'leaving') === true) this.peers.remove(id)
+    this.peers.invalidate()
+    this.replica.onPeerLost(id)
+    this.#advance()
+  }
+
+  /** A hello that announced a new status may have been lost with the connection, so the peer is greeted again. */
+  onConnectionLost(id: PeerId): void {
+    const peer = this.peers.get(id)
+    if (peer !== undefined) peer.status = undefined
+    this.peers.invalidate()
+    this.replica.onPeerLost(id)
+    this.#tickLater()
+  }
+
+  onClosed(id: PeerId): void {
+    this.#search?.onResponse(id)
+    this.peers.remove(id)
+    this.replica.onPeerLost(id)
+    this.#advance()
+  }
+
+  onMessage(from: PeerId, message: Addressed | StoreHello): void {
+    const peer = this.peers.get(from) ?? (this.peers.add(from, true) as StorePeer)
+    const hasChanged = peer.status !== message.status
+    peer.status = message.status
+    if (hasChanged) this.peers.invalidate()
+    this.recordsReceived += recordsIn(message)
+    if (!this.peers.isNearby(peer)) this.crossRegionRecords += recordsIn(message)
+    if (message.tag === STORES_TAGS.hello) this.#onHello(peer, message)
+    else this.replica.onMessage(from, message)
+    if (this.#search?.onResponse(from) === true || hasChanged) this.#advance()
+  }
+
+  onTimer(kind: number, key: number): void {
+    if (kind !== TICK_TIMER) return this.replica.onTimer(kind, key)
+    this.#isTicking = false
+    for (const peer of this.peers.live)
+      if (peer.status === undefined && this.#env.now() - peer.greetedAt >= HELLO_RETRY_MS) this.#greet(peer)
+    if (this.#catchUp !== undefined || this.#handover !== undefined) this.#search?.onTick()
+    this.#catchUp?.task.onTick()
+    this.#handover?.onTick()
+    this.#tickLater()
+  }
+
+  #advance(): void {
+    this.#catchUp?.task.advance()
+    this.#handover?.advance()
+    this.#tickLater()
+  }
+
+  #tickLater(): void {
+    const isBusy = this.#catchUp !== undefined || this.#handover !== undefined
+    if (this.#isTicking || !(isBusy || this.peers.live.some(({ status }) => status === undefined))) return
+    this.#isTicking = true
+    this.#env.setTimer(TICK_MS, TICK_TIMER, 0)
+  }
+
+  #onHello(peer: StorePeer, { wantsReply, settings, peers }: StoreHello): void {
+    const known = this.peers.live.filter(({ id, status }) => id !== peer.id && status !== undefined)
+    const listed = sampleItems(known, MAX_LISTED_PEERS, () => this.#env.random()).map(({ id }) => id)
+    if (wantsReply) this.#sendHello(peer.id, false, listed)
+    peer.mismatch = describeMismatch(this.#settings, settings)
+    if (peer.mismatch !== undefined) {
+      const event: StoreSettingsEvent = { type: 'store-settings', peer: peer.id, difference: peer.mismatch }
+      this.#env.emit(event)
+    }
+    this.onPeersFound(peers)
+  }
+
+  #greet(peer: StorePeer): void {
+    peer.greetedAt = this.#env.now()
+    this.#sendHello(peer.id, true, [])
+  }
+
+  #setStatus(status: number): void {
+    if (status === this.#status) return
+    this.#status = status
+    for (const { id } of this.peers.live) this.#sendHello(id, false, [])
+  }
+
+  #sendHello(to: PeerId, wantsReply: boolean, peers: readonly PeerId[]): void {
+    const hello = { tag: STORES_TAGS.hello, wantsReply, settings: this.#settings, peers }
+    this.#env.send(to, hello)
+  }
+}
+
+/** Returns the settings that should be equal on all replicas, each as `name=value`. */
+function sharedSettings({ conflicts = {}, codec }: MultiplexedStoreSetup, options: StoreOptions): string[] {
+  const policies = Object.entries(conflicts)
+    .map(([prefix, policy]) => `${JSON.stringify(prefix)}: ${typeof policy === 'function' ? 'a function' : policy}`)
+    .sort()
+  const { tombstoneMs, maxValueBytes, maxKeys, causalMs } = options
+  return Object.entries({ conflicts: `{${policies.join(', ')}}`, codec, tombstoneMs, maxValueBytes, maxKeys, causalMs })
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => [name, String(value)] as const)
+    .map(([name, value]) => `${name}=${value.length > MAX_SETTING_LENGTH ? `#${hashText(value) >>> 0}` : value}`)
+}
+
+/** Compares the settings that both sides have listed. */
+function describeMismatch(ours: readonly string[], theirs: readonly string[]): string | undefined {
+  const differences = ours.flatMap((setting) => {
+    const start = setting.indexOf('=') + 1
+    const other = theirs.find((candidate) => candidate.startsWith(setting.slice(0, start))) ?? setting
+    const there = other.slice(start, start + MAX_SETTING_LENGTH)
+    return other === setting ? [] : `${setting.slice(0, start - 1)} is ${setting.slice(start)} here and ${there} there`
+  })
+  return differences.length === 0 ? undefined : differences.join(', ')
 }

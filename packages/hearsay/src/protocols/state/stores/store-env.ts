@@ -4,62 +4,56 @@ import type { Message } from '../../../core/message.ts'
 import { WrappedEnv } from '../../../core/wrapped-env.ts'
 import type { StoreHeader } from './messages.ts'
 
-/** Timer kinds from this number up belong to store replicas. */
-export const STORE_TIMERS = 16
-/** A replica's timer keys are below this number. The higher bits identify the replica. */
+/** A store's timer keys are below this number. The higher bits identify the store. */
 export const TIMER_KEYS = 0x100000000
 
 /** Identifies one store among those of its node. */
 interface StoreAddress {
   readonly name: string
-  /** Distinguishes this replica's timers from those of an earlier replica with the same name. */
+  /** Distinguishes this store's timers from those of others, including an earlier store with the same name. */
   readonly id: number
   /** Returns the current message header. */
-  sender(): StoreHeader
+  header(): StoreHeader
 }
 
-/** A message, its form with the header added, and the size of that form. */
-interface Addressed {
-  readonly message: Message
-  readonly addressed: Message
-  readonly size: number
-}
-
-/** One replica's view of the shared environment. It tags messages, timers and events with the store's identity. */
+/** One store's view of the shared environment. It tags messages, timers and events with the store's identity. */
 export class StoreEnv extends WrappedEnv {
+  /** The number of records that the store has sent. */
+  recordsSent = 0
   readonly #address: StoreAddress
-  readonly #send: (to: PeerId, message: Message, size: number) => void
-  /** Caches the last message, so that one sent to many peers is tagged and measured once. */
-  #last: Addressed | undefined
+  /** The last message and its form with the header, so that one sent to many peers is encoded once. */
+  #last: readonly [message: Message, addressed: Message] | undefined
 
-  /** @param send - Sends a message of any size to a peer. */
-  constructor(outer: Env, address: StoreAddress, send: (to: PeerId, message: Message, size: number) => void) {
+  constructor(outer: Env, address: StoreAddress) {
     super(outer)
     this.#address = address
-    this.#send = send
   }
 
   override sizeOf(message: Message): number {
-    return this.#addressed(message).size
+    return super.sizeOf('store' in message ? message : this.#addressed(message))
   }
 
+  /** Always uses a connection, which is reliable and works where datagrams are blocked. */
   override send(to: PeerId, message: Message): void {
-    const { addressed, size } = this.#addressed(message)
-    this.#send(to, addressed, size)
+    this.recordsSent += recordsIn(message)
+    super.send(to, this.#addressed(message), 'connection')
   }
 
   override setTimer(delayMs: number, kind: number, key: number): TimerId {
-    return super.setTimer(delayMs, STORE_TIMERS + kind, this.#address.id * TIMER_KEYS + key)
+    return super.setTimer(delayMs, kind, this.#address.id * TIMER_KEYS + key)
   }
 
   override emit(event: LayerEvent): void {
     super.emit({ ...event, store: this.#address.name } as LayerEvent)
   }
 
-  #addressed(message: Message): Addressed {
-    if (this.#last?.message === message) return this.#last
-    const addressed = { ...message, ...this.#address.sender() }
-    this.#last = { message, addressed, size: super.sizeOf(addressed) }
-    return this.#last
+  #addressed(message: Message): Message {
+    if (this.#last?.[0] !== message) this.#last = [message, { ...message, ...this.#address.header() }]
+    return this.#last[1]
   }
+}
+
+/** Returns the number of records that a message carries. */
+export function recordsIn(message: Message): number {
+  return (message as { readonly records?: readonly Uint8Array[] }).records?.length ?? 0
 }

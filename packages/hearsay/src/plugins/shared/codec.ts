@@ -1,6 +1,24 @@
 import { isUint8Array } from '../../base/bytes.ts'
 import { badOption, errorMessage, HearsayError } from '../../base/errors.ts'
-import type { Codec, CodecName } from './topic-api.ts'
+
+/**
+ * Converts the values of a topic or a store to and from bytes.
+ *
+ * @example
+ * const dates: Codec<Date> = {
+ *   encode: (date) => date.toISOString(),
+ *   decode: (bytes) => new Date(new TextDecoder().decode(bytes)),
+ * }
+ */
+export interface Codec<T> {
+  /** Returns bytes, or a string to encode as UTF-8. If it throws, the call rejects and nothing is sent or written. */
+  encode(value: T): Uint8Array | string
+  /** If it throws, a subscriber gets a `gap` with the reason `undecodable`, and a store's `get` throws `ERR_UNDECODABLE`. */
+  decode(payload: Uint8Array): T
+}
+
+/** The built-in codecs. */
+export type CodecName = 'bytes' | 'text' | 'json'
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
@@ -18,7 +36,7 @@ const CODECS: Readonly<Record<CodecName, Codec<unknown>>> = {
     encode(value) {
       if (typeof value === 'string' || isUint8Array(value)) return value
       const advice = "pass a string or a Uint8Array, such as the result of JSON.stringify, or use codec: 'json'"
-      throw badOption(`the payload is of type ${typeof value}: ${advice}`)
+      throw badOption(`the value is of type ${typeof value}: ${advice}`)
     },
     decode: (payload) => payload,
   },
@@ -45,8 +63,8 @@ const CODECS: Readonly<Record<CodecName, Codec<unknown>>> = {
  */
 export function resolveCodec(codec: CodecName | Codec<unknown> = 'bytes'): Codec<unknown> {
   if (typeof codec === 'string' && Object.hasOwn(CODECS, codec)) return CODECS[codec]
-  if (typeof codec === 'object' && typeof codec.encode === 'function' && typeof codec.decode === 'function')
-    return codec
+  if (['encode', 'decode'].every((method) => typeof Reflect.get(Object(codec), method) === 'function'))
+    return codec as Codec<unknown>
   throw badOption(`codec must be one of ${Object.keys(CODECS).join(', ')}, or an object with encode() and decode()`)
 }
 

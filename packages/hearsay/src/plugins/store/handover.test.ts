@@ -1,0 +1,143 @@
+import { describe, expect, it } from 'vitest'
+import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import type { HearsayNode, ReplicatedStore } from '../../index.ts'
+import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
+
+interface Replica {
+  readonly node: HearsayNode
+  readonly store: ReplicatedStore
+}
+
+async function startReplicas(net: VirtualNetwork, count: number): Promise<Replica[]> {
+  const nodes = await createConnectedCluster(net, count)
+  const replicas = await Promise.all(nodes.map(async (node) => ({ node, store: await node.store('s') })))
+  await net.settle(Promise.all(replicas.map(({ store }) => store.ready())))
+  return replicas
+}
+
+async function join(net: VirtualNetwork, name: string, seed: Replica): Promise<Replica> {
+  const node = await net.createNode({ name, join: seed.node.address })
+  return { node, store: await node.store('s') }
+}
+
+describe('a store on a leaving node', () => {
+  // regression: store-leave-loses-writes
+  it('hands over more than it could push', async () => {
+    const net = virtualNetwork()
+    const [stays, writer] = (await startReplicas(net, 2)) as [Replica, Replica]
+    for (let i = 0; i < 100; i++) await writer.store.set(`k${i}`, new Uint8Array(100_000).fill(i))
+    expect(await net.settle(writer.node.leave())).toEqual({ unconfirmed: [] })
+    expect(stays.store.size).toBe(100)
+  })
+
+  // regression: short-job-loses-write
+  it('hands over a write that was made before the node had joined', async () => {
+    const net = virtualNetwork()
+    const [stays] = (await startReplicas(net, 1)) as [Replica]
+    for (let i = 0; i < 6; i++) {
+      const job = await join(net, `job${i}`, stays)
+      await job.store.set(`k${i}`, 'done')
+      expect(await net.settle(job.node.leave(), 5000)).toEqual({ unconfirmed: [] })
+      expect(stays.store.size).toBe(i + 1)
+    }
+  })
+
+  it.each([1, 2, 3, 4, 5])('survives replacing all nodes without a pause, two at a time (seed %i)', async (seed) => {
+    const net = virtualNetwork({ seed, loss: 0.02 })
+    let replicas = await startReplicas(net, 3)
+    for (let round = 0; round < 8; round++) {
+      const [first, second, stays] = replicas as [Replica, Replica, Replica]
+      replicas = [stays, await join(net, `a${round}`, stays), await join(net, `b${round}`, stays)]
+      await Promise.all([first.store.set(`a${round}`, ''), second.store.set(`b${round}`, '')])
+      const results = await net.settle(Promise.all([first.node.leave(), second.node.leave()]))
+      expect(results.flatMap(({ unconfirmed }) => unconfirmed)).toEqual([])
+    }
+    await net.until(() => replicas.every(({ store }) => store.size === 16), 5000)
+  })
+
+  it('turns to another peer if the first is frozen', async () => {
+    const net = virtualNetwork()
+    const [leaver, ...others] = (await startReplicas(net, 3)) as [Replica, Replica, Replica]
+    net.pause(others[0].node)
+    await leaver.store.set('key', 'value')
+    expect(await net.settle(leaver.node.leave({ timeoutMs: 2000 }))).toEqual({ unconfirmed: [] })
+    expect(others[1].store.size).toBe(1)
+  })
+
+  it('prefers a durable peer for its durable records', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await createConnectedCluster(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const quiet = { fanout: 0, periodMs: 86_400_000 }
+    const durable = { ...quiet, durable: '/s' }
+    const stores = [await a.store('s', durable), await b.store('s', quiet), await c.store('s', durable)]
+    await net.settle(Promise.all(stores.map((store) => store.ready())))
+    await net.advance(5000)
+    await stores[0]?.set('key', 'value')
+    await net.settle(a.leave())
+    expect(stores.slice(1).map(({ size }) => size)).toEqual([0, 1])
+  })
+
+  it('refuses writes once it has begun, and still serves reads', async () => {
+    const net = virtualNetwork()
+    const [leaver, peer] = (await startReplicas(net, 2)) as [Replica, Replica]
+    await leaver.store.set('key', 'value')
+    net.pause(peer.node)
+    const leaving = leaver.node.leave({ timeoutMs: 1000 })
+    await net.advance(500)
+    await expect(leaver.store.set('late', '')).rejects.toThrow('the node is leaving')
+    await expect(leaver.node.store('other')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+    expect(leaver.store.get('key')?.text).toBe('value')
+    expect(await net.settle(leaving)).toMatchObject({
+      unconfirmed: [{ kind: 'store', name: 's', reason: 'timeout', isOnDisk: false }],
+    })
+  })
+
+  it('is reported by at least one node if all replicas leave at once', async () => {
+    const net = virtualNetwork()
+    const replicas = await startReplicas(net, 3)
+    await net.settle(replicas[0]?.store.set('key', 'value', { replicas: 3 }) as Promise<void>)
+    const results = await net.settle(Promise.all(replicas.map(({ node }) => node.leave())))
+    expect(results.flatMap(({ unconfirmed }) => unconfirmed)).toContainEqual(
+      expect.objectContaining({ name: 's', reason: 'no-peer' }),
+    )
+  })
+
+  it('is reported without a wait if the node is alone, unless it is empty', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode()
+    await node.store('empty')
+    await (await node.store('s', { durable: '/s' })).set('key', 'value')
+    expect(await net.settle(node.leave(), 1500)).toMatchObject({
+      unconfirmed: [{ name: 's', reason: 'no-peer', isOnDisk: true }],
+    })
+  })
+})
+
+describe('ReplicatedStore.close', () => {
+  it('hands the records over, and lets the store be opened again', async () => {
+    const net = virtualNetwork()
+    const [closer, peer] = (await startReplicas(net, 2)) as [Replica, Replica]
+    const heal = net.partition([closer.node], [peer.node])
+    await closer.store.set('key', 'value')
+    const closing = closer.store.close()
+    const reopening = closer.node.store('s')
+    await net.advance(1000)
+    heal()
+    expect([await net.settle(closing), peer.store.size]).toEqual([{ unconfirmed: [] }, 1])
+    const reopened = await reopening
+    await net.settle(reopened.ready())
+    expect(reopened.get('key')?.text).toBe('value')
+  })
+})
+
+describe('ReplicatedStore.ready', () => {
+  it('waits for the replica that has the data, however many newcomers answer first', async () => {
+    const net = virtualNetwork()
+    const [old] = (await startReplicas(net, 1)) as [Replica]
+    await old.store.set('key', 'value')
+    net.addLatency(300, [old.node])
+    const newcomers = await Promise.all([0, 1, 2].map((i) => join(net, `new${i}`, old)))
+    const sizes = newcomers.map(({ store }) => store.ready().then(() => store.size))
+    expect(await net.settle(Promise.all(sizes))).toEqual([1, 1, 1])
+  })
+})

@@ -1,0 +1,253 @@
+import { describe, expect, it } from 'vitest'
+import type { HearsayNode, OpenStoreOptions, ReplicatedStore } from '../../index.ts'
+import { type MemoryDisk, virtualNetwork } from '../../testing/index.ts'
+
+const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
+
+interface Replica {
+  readonly node: HearsayNode
+  readonly store: ReplicatedStore
+  readonly disk: MemoryDisk
+  readonly warnings: string[]
+}
+
+/** Durable replicas of one store, in virtual time. */
+class Cluster {
+  readonly net = virtualNetwork()
+  readonly #options: OpenStoreOptions
+  #count = 0
+
+  constructor(options: OpenStoreOptions = {}) {
+    this.#options = options
+  }
+
+  /** Starts a replica on a new machine, with an empty disk or a copy of another, and waits until it is ready. */
+  async start(seed?: Replica, copyOf?: Replica): Promise<Replica> {
+    const { net } = this
+    const node = await net.createNode({
+      name: `n${this.#count++}`,
+      join: seed?.node.address ?? [],
+      disk: copyOf?.disk.clone(),
+      clockOffsetMs: 20_000 * DAY_MS,
+    })
+    const warnings: string[] = []
+    node.on('warning', ({ code }) => code.startsWith('ERR_STORE') && warnings.push(code))
+    const store = await node.store('s', { durable: '/s', ...this.#options })
+    await net.settle(store.ready())
+    return { node, store, disk: net.disk(node), warnings }
+  }
+
+  /** Starts replicas that all have the given keys. */
+  async startAll(count: number, keys: readonly string[]): Promise<[Replica, Replica, Replica, Replica]> {
+    const replicas = [await this.start()]
+    while (replicas.length < count) replicas.push(await this.start(replicas[0]))
+    for (const key of keys) await this.net.settle((replicas[0] as Replica).store.set(key, 'old', { replicas: count }))
+    return replicas as [Replica, Replica, Replica, Replica]
+  }
+
+  async replace(old: Replica): Promise<Replica> {
+    const successor = await this.start(old)
+    await this.net.settle(old.node.leave())
+    return successor
+  }
+
+  async pass(ms: number): Promise<void> {
+    await this.net.advance(70_000)
+    await this.net.fastForward(ms)
+    await this.net.advance(10_000)
+  }
+
+  /** Waits until the replicas are equal, and returns their keys. */
+  async converge(...replicas: readonly Replica[]): Promise<string[]> {
+    await this.net.advance(10_000)
+    await this.net.until(() => new Set(replicas.map(({ store }) => store.digest)).size === 1, 120_000, 100)
+    return keysOf((replicas[0] as Replica).store)
+  }
+}
+
+function keysOf(source: Pick<ReplicatedStore, 'entries'>): string[] {
+  return [...source.entries()].map(([key]) => key)
+}
+
+describe('a deleted key', () => {
+  // regression: deleted-key-returns
+  it.each([26 * HOUR_MS, 30 * DAY_MS])('stays deleted after %i ms and the replacement of all nodes', async (awayMs) => {
+    const cluster = new Cluster()
+    const [a, c] = await cluster.startAll(2, ['token'])
+    await c.node.close()
+    await a.store.delete('token')
+    await cluster.pass(awayMs)
+    const b = await cluster.replace(await cluster.replace(a))
+    const back = await cluster.start(b, c)
+    expect([await cluster.converge(b, back), back.warnings]).toEqual([[], []])
+  })
+
+  it.each(['last-writer', 'all'] as const)(
+    'is quarantined by a replica that outlasted its tombstone (%s)',
+    async (policy) => {
+      const cluster = new Cluster({ conflicts: { '': policy } })
+      const [a, c] = await cluster.startAll(2, ['kept', 'replaced', 'token'])
+      cluster.net.partition([a.node], [c.node])
+      await c.store.set('unshared', 'mine')
+      await c.node.close()
+      await a.store.set('replaced', 'new')
+      await a.store.batch(['replaced', 'token'].map((key) => ({ key, value: undefined })))
+      await cluster.pass(32 * DAY_MS)
+      expect(a.node.stores()).toMatchObject([{ size: 1, tombstones: 0 }])
+      const b = await cluster.replace(await cluster.replace(a))
+      const back = await cluster.start(b, c)
+      expect([keysOf(back.store), keysOf(back.store.quarantine)]).toEqual([
+        ['kept', 'unshared'],
+        ['replaced', 'token'],
+      ])
+      expect([await cluster.converge(b, back), back.warnings]).toEqual([['kept', 'unshared'], ['ERR_STORE_QUARANTINE']])
+      expect(back.node.findings()).toMatchObject([{ code: 'ERR_STORE_QUARANTINE' }])
+
+      const { unconfirmed } = await cluster.net.settle(back.node.leave())
+      expect(unconfirmed).toMatchObject([
+        { isOnDisk: true, message: expect.stringContaining('2 quarantined keys') as string },
+      ])
+      const again = await cluster.start(b, back)
+      expect([await again.store.quarantine.restore('rep'), await again.store.quarantine.discard()]).toEqual([1, 1])
+      expect(await cluster.converge(b, again)).toEqual(['kept', 'replaced', 'unshared'])
+      expect([b.store.get('replaced')?.text, again.store.quarantine.size, again.node.findings()]).toEqual([
+        'old',
+        0,
+        [],
+      ])
+    },
+  )
+
+  it('stays deleted if stale replicas and a newcomer meet each other before the cluster', async () => {
+    const cluster = new Cluster()
+    const [a, c, d] = await cluster.startAll(3, ['kept', 'token'])
+    await Promise.all([c.node.close(), d.node.close()])
+    await a.store.delete('token')
+    await a.store.set('meanwhile', 'new')
+    await cluster.pass(40 * DAY_MS)
+    const first = await cluster.start(undefined, c)
+    const others = [await cluster.start(first, d), await cluster.start(first)]
+    await cluster.pass(HOUR_MS)
+    await cluster.net.settle(first.node.join(a.node.address))
+    expect(await cluster.converge(a, first, ...others)).toEqual(['kept', 'meanwhile'])
+    expect(a.store.quarantine.size).toBe(0)
+  })
+
+  it('stays deleted if the stale replica starts before the one that deleted it and then crashed', async () => {
+    const cluster = new Cluster()
+    const [a, c] = await cluster.startAll(2, ['kept', 'token'])
+    await c.node.close()
+    await a.store.delete('token')
+    cluster.net.crash(a.node)
+    await cluster.pass(40 * DAY_MS)
+    const stale = await cluster.start(undefined, c)
+    expect(await cluster.converge(stale, await cluster.start(stale, a))).toEqual(['kept'])
+  })
+
+  it('stays deleted on both sides of a partition that outlasts its tombstone, and their other writes survive', async () => {
+    const cluster = new Cluster()
+    const [a, b, c, d] = await cluster.startAll(4, ['kept', 'x', 'y'])
+    const heal = cluster.net.partition([a.node, b.node], [c.node, d.node])
+    await cluster.pass(DAY_MS)
+    await Promise.all([a.store.set('left', ''), c.store.set('right', '')])
+    await cluster.pass(DAY_MS)
+    await Promise.all([a.store.delete('x'), c.store.delete('y')])
+    await cluster.pass(40 * DAY_MS)
+    heal()
+    const stop = cluster.net.setInterval(() => void Promise.all([a.store.set('hot', ''), c.store.set('hot', '')]), 20)
+    await cluster.net.settle(c.node.join(a.node.address))
+    await cluster.net.advance(5000)
+    stop()
+    expect(await cluster.converge(a, b, c, d)).toEqual(['hot', 'kept', 'left', 'right'])
+  })
+
+  it('stays deleted if a wrong clock has purged the only tombstone early', async () => {
+    const cluster = new Cluster()
+    const [a, c] = await cluster.startAll(2, ['token'])
+    await c.node.close()
+    await a.store.delete('token')
+    cluster.net.jumpClock(a.node, 365 * DAY_MS)
+    await cluster.pass(0)
+    cluster.net.jumpClock(a.node, -365 * DAY_MS)
+    expect(await cluster.converge(a, await cluster.start(a, c))).toEqual([])
+  })
+})
+
+describe('an old copy of a store', () => {
+  // regression: old-copy-is-wiped
+  it('fills empty replicas, even after they have deleted keys of their own', async () => {
+    const cluster = new Cluster()
+    const keys = Array.from({ length: 100 }, (_, i) => `k${i + 100}`)
+    const [a, b] = await cluster.startAll(2, keys)
+    await Promise.all([a.node.close(), b.node.close()])
+    await cluster.pass(32 * DAY_MS)
+    const [x, y] = await cluster.startAll(2, ['own'])
+    await x.store.delete('own')
+    await cluster.pass(32 * DAY_MS)
+    const back = await cluster.start(x, a)
+    expect([await cluster.converge(x, y, back), back.warnings]).toEqual([keys, []])
+  })
+})
+
+describe('expired keys', () => {
+  // regression: expired-keys-fill-store
+  it('count toward no limit, and leave nothing behind', async () => {
+    const cluster = new Cluster({ maxKeys: 100 })
+    const [a, b] = await cluster.startAll(2, [])
+    const emptyBytes = a.disk.usedBytes
+    for (let i = 0; i < 5000; i++) {
+      await a.store.set(`session/${i}`, 'x', { ttlMs: 1000 })
+      if (i % 100 === 99) await cluster.net.advance(1000)
+    }
+    await cluster.net.advance(2000)
+    expect([a.node.stores(), b.node.stores()]).toMatchObject([
+      [{ size: 0, tombstones: 0 }],
+      [{ size: 0, tombstones: 0 }],
+    ])
+    expect(a.disk.usedBytes - emptyBytes).toBeLessThan(100)
+  })
+
+  it('leave a tombstone for as long as a value that they replaced would have lived', async () => {
+    const cluster = new Cluster()
+    const [a, c] = await cluster.startAll(2, ['forever'])
+    await cluster.net.settle(a.store.set('day', 'old', { ttlMs: DAY_MS, replicas: 2 }))
+    await c.node.close()
+    for (const key of ['day', 'forever']) await a.store.set(key, 'new', { ttlMs: 1000 })
+    await cluster.pass(HOUR_MS)
+    expect(await cluster.converge(a, await cluster.start(a, c))).toEqual([])
+    const counts = [a.node.stores()[0]?.tombstones]
+    for (const days of [1, 31])
+      await cluster.pass(days * DAY_MS).then(() => counts.push(a.node.stores()[0]?.tombstones))
+    expect(counts).toEqual([2, 1, 0])
+  })
+})
+
+describe('a wrong clock', () => {
+  // regression: clock-jump-poisons-writes
+  it.each([DAY_MS, -DAY_MS, 3650 * DAY_MS, -60 * DAY_MS])(
+    'loses no write, and is harmless after a jump of %i ms',
+    async (ms) => {
+      const cluster = new Cluster()
+      const [a, b] = await cluster.startAll(2, ['before', 'gone'])
+      await b.store.set('own', '').then(() => b.store.batch(['gone', 'own'].map((key) => ({ key, value: undefined }))))
+      await cluster.pass(32 * DAY_MS)
+      const codes: string[] = []
+      a.node.on('warning', ({ code }) => codes.push(code))
+      cluster.net.jumpClock(b.node, ms)
+      for (const key of ['before', 'during']) await b.store.set(key, 'wrong')
+      await cluster.net.advance(35_000)
+      expect([a.store.get('before')?.text, a.store.get('during')?.text, codes]).toEqual([
+        'wrong',
+        'wrong',
+        ['ERR_CLOCK_SKEW'],
+      ])
+      cluster.net.jumpClock(b.node, -ms)
+      await b.store.set('later', 'right')
+      await a.store.set('during', 'right')
+      expect(await cluster.converge(a, b)).toEqual(['before', 'during', 'later'])
+      expect(b.store.get('during')?.text).toBe('right')
+      expect(Math.abs((a.store.get('later')?.writtenAt as number) - (a.store.syncedAt as number))).toBeLessThan(60_000)
+    },
+  )
+})

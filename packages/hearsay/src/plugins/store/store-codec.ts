@@ -1,0 +1,48 @@
+import { errorMessage, HearsayError } from '../../base/errors.ts'
+import { decodeUtf8 } from '../../base/utf8.ts'
+import type * as state from '../../protocols/state/index.ts'
+import { type Codec, encodeValue } from '../shared/codec.ts'
+import type { ConflictPolicy, StoredEntry } from './store-api.ts'
+
+/** Converts a protocol-level entry to its public form. @throws {HearsayError} `ERR_UNDECODABLE` */
+export function storedEntry<T>(
+  codec: Codec<T>,
+  key: string,
+  { values: encoded, stamp, untilMs, seen }: state.StoreEntry,
+  syncedAt: number | undefined,
+): StoredEntry<T> {
+  const values = decodeAll(codec, key, encoded)
+  return {
+    value: values[0] as T,
+    get text() {
+      return decodeUtf8(encoded[0] as Uint8Array)
+    },
+    values,
+    writtenAt: stamp.wallMs,
+    expiresAt: untilMs === Number.POSITIVE_INFINITY ? undefined : untilMs,
+    seen,
+    syncedAt,
+  }
+}
+
+/** Converts merge functions on values to merge functions on bytes. */
+export function encodedPolicies<T>(
+  codec: Codec<T>,
+  conflicts: Readonly<Record<string, ConflictPolicy<T>>>,
+): Record<string, state.ConflictPolicy> {
+  const convert = (policy: ConflictPolicy<T>): state.ConflictPolicy =>
+    typeof policy === 'function'
+      ? (values, key) => new Uint8Array(encodeValue(codec, policy(decodeAll(codec, key, values), key)))
+      : policy
+  return Object.fromEntries(Object.entries(conflicts).map(([prefix, policy]) => [prefix, convert(policy)]))
+}
+
+function decodeAll<T>(codec: Codec<T>, key: string, values: readonly Uint8Array[]): T[] {
+  try {
+    return values.map((bytes) => codec.decode(bytes))
+  } catch (cause) {
+    const advice = 'open the store with the same codec on all nodes, and overwrite or delete the key'
+    const message = `cannot decode the value of ${JSON.stringify(key)} (${errorMessage(cause)}): ${advice}`
+    throw new HearsayError('ERR_UNDECODABLE', message, { cause })
+  }
+}

@@ -1,0 +1,39 @@
+import { badOption, HearsayError } from '../../base/errors.ts'
+import { ByteWriter } from '../../protocols/state/encoding/byte-writer.ts'
+import type { RecordStorage } from '../../protocols/state/index.ts'
+import { readChecked, withChecksum } from '../../protocols/state/store/checksum.ts'
+import { METADATA_KEYS } from '../../protocols/state/store/keys.ts'
+
+/** The version of a store's rows, which docs/reference/wire.md describes. */
+const FORMAT_VERSION = 1
+
+/**
+ * Checks that a storage is empty or holds the named store in a known format, and marks an empty one as that store's.
+ * @param place - Names the storage in error messages.
+ * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT` or `ERR_UNSUPPORTED`. Nothing is written then.
+ */
+export function claimStorage(storage: RecordStorage, name: string, place: string): void {
+  const row = storage.get(METADATA_KEYS.identity)
+  if (row === undefined) {
+    for (const _ of storage.entries(''))
+      throw badOption(`${place} holds data that is not a store: give store "${name}" its own folder`)
+    const out = new ByteWriter()
+    out.integer(FORMAT_VERSION)
+    out.text(name)
+    return storage.write([[METADATA_KEYS.identity, withChecksum(out)]], () => {})
+  }
+  const version = readChecked(row, (from) => from.integer('the format version'))
+  if (version !== undefined && version !== FORMAT_VERSION) {
+    const versions = `format ${version}, supported format ${FORMAT_VERSION}`
+    throw new HearsayError('ERR_UNSUPPORTED', `${place} was written by a newer hearsay (${versions}): upgrade hearsay`)
+  }
+  const owner = readChecked(row, (from) => {
+    from.integer('the format version')
+    return from.text('the name')
+  })
+  if (owner === undefined) {
+    const advice = 'restore a backup, or move the folder away to fetch the store from other replicas'
+    throw new HearsayError('ERR_CORRUPT', `the header of ${place} is damaged: ${advice}`)
+  }
+  if (owner !== name) throw badOption(`${place} holds store "${owner}", not "${name}": give each store its own folder`)
+}

@@ -1,0 +1,77 @@
+import type { NodeWarning } from '../../base/errors.ts'
+import { escapeForTerminal } from '../../base/escape-for-terminal.ts'
+import { formatDurationUnits } from '../../base/format-duration-units.ts'
+import type { UnconfirmedState } from '../../node/leave.ts'
+import type { StoreClockSkewEvent, StoreQuarantinedEvent, StoreRejectedEvent } from '../../protocols/state/index.ts'
+import type { Finding } from '../../transport/ports.ts'
+import { type Context, nameOf } from '../shared/context.ts'
+
+/** Maximum number of keys listed in a warning. */
+const MAX_LISTED_KEYS = 10
+
+/** Builds the warning for a rejected record or message, naming the store, key, peer and reason. */
+export function rejectedWarning({ membership }: Context, store: string, event: StoreRejectedEvent): NodeWarning {
+  const peer = membership.addressOf(event.from)
+  const key = event.key === undefined ? '' : `, key "${escapeForTerminal(event.key)}"`
+  const where = event.from === membership.self ? 'on this node' : `from ${peer}`
+  return { code: 'ERR_STORE_REJECTED', message: `store "${store}"${key}, ${where}: ${event.reason}`, peer }
+}
+
+/** Builds the warning for keys that were just moved to the quarantine. */
+export function quarantineWarning(store: string, { keys }: StoreQuarantinedEvent): NodeWarning {
+  const { code, advice } = quarantineFinding(store, keys.length)
+  const named = keys.slice(0, MAX_LISTED_KEYS).map(escapeForTerminal).join(', ')
+  const list = keys.length > MAX_LISTED_KEYS ? `${named} and others` : named
+  const problem = `this replica was away for longer than deletions are remembered, so it has set aside keys that may have been deleted: ${list}`
+  return { code, message: `store "${store}": ${problem}. ${advice}`, peer: `store ${store}` }
+}
+
+/** Builds the finding for a quarantine that is not empty. */
+export function quarantineFinding(store: string, size: number): Finding {
+  return {
+    code: 'ERR_STORE_QUARANTINE',
+    message: `store "${store}" has set aside ${size} keys that may have been deleted while this node was away`,
+    advice: `List them with \`hearsay store quarantine --store ${store}\` and add --restore or --discard, or use store.quarantine`,
+  }
+}
+
+/** Builds the finding for a peer that has opened a store with other settings. */
+export function settingsFinding(store: string, member: string, difference: string): Finding {
+  return {
+    code: 'ERR_STORE_SETTINGS',
+    message: `store "${store}" has other settings on ${member}: ${escapeForTerminal(difference)}`,
+    advice: 'Open the store with the same settings on all nodes, or they may read and accept different values',
+  }
+}
+
+/** Builds the warning for a peer whose clock differs from this node's. */
+export function clockWarning(context: Context, { peer, skewMs }: StoreClockSkewEvent): NodeWarning {
+  const skew = `${formatDurationUnits(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'}`
+  const effect = 'which skews expiry times and the order of concurrent writes'
+  return {
+    code: 'ERR_CLOCK_SKEW',
+    message: `the clock of ${nameOf(context, peer)} is ${skew} this node's, ${effect}: synchronize the clocks with NTP`,
+    peer: context.membership.addressOf(peer),
+  }
+}
+
+/** Describes a store that no peer has confirmed. */
+export function unconfirmedStore(
+  name: string,
+  reason: UnconfirmedState['reason'],
+  isOnDisk: boolean,
+): UnconfirmedState {
+  const problem =
+    reason === 'no-peer' ? `no peer could take over store "${name}"` : `no peer confirmed store "${name}" in time`
+  const outcome = isOnDisk
+    ? "its records remain in this node's folder, so open it again to share them"
+    : 'what no other node has received is lost; keep the store open on another node, or make it durable'
+  return { kind: 'store', name, reason, isOnDisk, message: `${problem}: ${outcome}` }
+}
+
+/** Describes a quarantine, which is never handed over. */
+export function unconfirmedQuarantine(name: string, size: number, isOnDisk: boolean): UnconfirmedState {
+  const outcome = isOnDisk ? "they remain in this node's folder" : 'they are lost'
+  const message = `${size} quarantined keys of store "${name}" were neither restored nor discarded: ${outcome}`
+  return { kind: 'store', name, reason: 'no-peer', isOnDisk, message }
+}

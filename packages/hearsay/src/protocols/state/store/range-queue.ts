@@ -1,0 +1,60 @@
+import { ALL_KEYS, FIRST_KEY, type KeyRange } from './keys.ts'
+import { PrefixMap } from './prefix-map.ts'
+
+/** The ranges of one priority that a comparison has yet to process. Each list is in key order. */
+export interface RangeLevel {
+  readonly priority: number
+  /** Ranges whose fingerprints are unknown. */
+  toCompare: KeyRange[]
+  /** Ranges that differ, and are small enough for this replica to list its records. */
+  toFetch: KeyRange[]
+}
+
+/** The key ranges of each repair priority, highest priority first. */
+export type PriorityRanges = readonly { readonly priority: number; readonly ranges: readonly KeyRange[] }[]
+
+/** Divides all keys into ranges by their priorities, which are given per key prefix. Other keys have priority 0. */
+export function priorityRanges(priorities: Readonly<Record<string, number>>): PriorityRanges {
+  const byPrefix = new PrefixMap(priorities)
+  const bounds = Object.keys(priorities).flatMap((prefix) => (prefix > FIRST_KEY ? [prefix, `${prefix}\uffff`] : []))
+  const sorted = [...new Set([ALL_KEYS.from, ...bounds])].sort()
+  const levels = new Map<number, KeyRange[]>()
+  for (const [i, from] of sorted.entries()) {
+    const outer = Object.entries(priorities).filter(([prefix]) => from !== `${prefix}\uffff`)
+    const priority = (from.endsWith('\uffff') ? new PrefixMap(Object.fromEntries(outer)) : byPrefix).of(from) ?? 0
+    levels.set(priority, [...(levels.get(priority) ?? []), { from, to: sorted[i + 1] ?? '' }])
+  }
+  return [...levels].map(([priority, ranges]) => ({ priority, ranges })).sort((a, b) => b.priority - a.priority)
+}
+
+/** The work that remains in one comparison, by priority. */
+export class RangeQueue {
+  readonly #all: PriorityRanges
+  #levels: RangeLevel[]
+
+  constructor(all: PriorityRanges) {
+    this.#all = all
+    this.#levels = all.map(toLevel)
+  }
+
+  /** The level with the highest priority that has work left. */
+  get current(): RangeLevel | undefined {
+    while (this.#levels[0]?.toCompare.length === 0 && this.#levels[0].toFetch.length === 0) this.#levels.shift()
+    return this.#levels[0]
+  }
+
+  /** Compares the finished levels above a priority again, so that their new writes do not wait for a long backlog. */
+  repeatAbove(priority: number): void {
+    if (this.current?.priority !== priority) return
+    this.#levels = [...this.#all.filter((level) => level.priority > priority).map(toLevel), ...this.#levels]
+  }
+}
+
+function toLevel({ priority, ranges }: PriorityRanges[number]): RangeLevel {
+  return { priority, toCompare: [...ranges], toFetch: [] }
+}
+
+/** Returns two lists of disjoint ranges as one, in key order. */
+export function mergeRanges(a: readonly KeyRange[], b: readonly KeyRange[]): KeyRange[] {
+  return [...a, ...b].sort((x, y) => (x.from < y.from ? -1 : 1))
+}

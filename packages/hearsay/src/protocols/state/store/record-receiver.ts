@@ -1,0 +1,104 @@
+import { MAX_FUTURE_MS } from '../clocks/timestamp.ts'
+import { DecodeError } from '../encoding/decode-error.ts'
+import { isKey } from './keys.ts'
+import { mergeRecords } from './merge.ts'
+import { MAX_VALUE_BYTES } from './options.ts'
+import { decodeRecord, type EncodedRecord, hasValue, MAX_VERSIONS, peekKey } from './record.ts'
+import type { Change, RecordTable } from './record-table.ts'
+import { covers } from './version.ts'
+
+/**
+ * A replica accepts this many times `maxKeys` from its peers. Each side of a partition may fill the store, and both must
+ * still converge.
+ */
+const RECEIVED_KEYS_FACTOR = 4
+
+/** What a batch of received records amounts to. Nothing has been written yet. */
+export interface Reception {
+  /** The records that were valid. */
+  readonly received: readonly EncodedRecord[]
+  readonly changes: readonly Change[]
+  /** The records that were ignored because they may have been deleted long ago. */
+  readonly obsolete: readonly EncodedRecord[]
+  /** The records that were corrupt, invalid or over a limit. */
+  readonly rejected: readonly { readonly key: string | undefined; readonly reason: string }[]
+}
+
+/** Validates received records, and merges them with the local ones. */
+export function receiveRecords(
+  table: RecordTable,
+  records: readonly Uint8Array[],
+  { nowMs, maxKeys }: { readonly nowMs: number; readonly maxKeys: number },
+): Reception {
+  const [received, obsolete]: [EncodedRecord[], EncodedRecord[]] = [[], []]
+  const rejected: Reception['rejected'][number][] = []
+  const changes = new Map<string, Change>()
+  let room = RECEIVED_KEYS_FACTOR * maxKeys - table.totals.live
+  for (const bytes of records) {
+    const theirs = decode(bytes, nowMs)
+    if (typeof theirs === 'string') {
+      rejected.push({ key: peekKey(bytes), reason: theirs })
+      continue
+    }
+    received.push(theirs)
+    const { key } = theirs
+    const earlier = changes.get(key)
+    const ours = earlier === undefined ? table.read(key) : earlier.after
+    if (mayBeDeleted(table, ours, theirs, nowMs)) {
+      obsolete.push(theirs)
+      continue
+    }
+    const after = merge(table, ours, theirs, nowMs)
+    if (after === ours || after?.id === ours?.id) continue
+    const isNewKey = after !== undefined && hasValue(after) && (ours === undefined || !hasValue(ours))
+    if (after !== undefined && after.versions.length > MAX_VERSIONS)
+      rejected.push({ key, reason: `the key would have more than ${MAX_VERSIONS} concurrent values` })
+    else if (isNewKey && room-- <= 0)
+      rejected.push({ key, reason: `the store has ${RECEIVED_KEYS_FACTOR} times as many keys as maxKeys (${maxKeys})` })
+    else changes.set(key, { key, before: earlier === undefined ? ours : earlier.before, after })
+  }
+  return { received, changes: [...changes.values()], obsolete, rejected }
+}
+
+function merge(
+  table: RecordTable,
+  ours: EncodedRecord | undefined,
+  theirs: EncodedRecord,
+  nowMs: number,
+): EncodedRecord | undefined {
+  if (ours === undefined) return table.asOf(theirs, nowMs)
+  const merged = mergeRecords(ours, theirs)
+  if (merged !== ours) table.history.onReplaced(ours, merged)
+  if (merged !== theirs) table.history.onReplaced(theirs, merged)
+  return table.asOf(merged, nowMs)
+}
+
+/** Returns whether a record would introduce a value that a purged tombstone may have deleted. */
+function mayBeDeleted(
+  table: RecordTable,
+  ours: EncodedRecord | undefined,
+  theirs: EncodedRecord,
+  nowMs: number,
+): boolean {
+  if (ours !== undefined && !ours.keepsAll) return false
+  for (const version of theirs.versions) {
+    if (!table.history.mayBeDeleted(version) || version.untilMs <= nowMs) continue
+    if (ours === undefined ? !table.isDamaged(theirs.key) : !covers(ours.seen, version.stamp)) return true
+  }
+  return false
+}
+
+/** Returns the record, or the reason why it is invalid. */
+function decode(bytes: Uint8Array, nowMs: number): EncodedRecord | string {
+  try {
+    const record = decodeRecord(bytes)
+    if (!isKey(record.key)) return 'its key is invalid'
+    for (const { wallMs } of record.seen)
+      if (wallMs > nowMs + MAX_FUTURE_MS) return 'it was written over 100 years from now'
+    for (const { value } of record.versions) if ((value?.length ?? 0) > MAX_VALUE_BYTES) return 'its value is too large'
+    return record
+  } catch (error) {
+    if (error instanceof DecodeError) return error.message
+    throw error
+  }
+}

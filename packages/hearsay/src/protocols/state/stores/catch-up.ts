@@ -1,0 +1,86 @@
+import type { PeerId } from '../../../core/env.ts'
+import type { StoreReplica } from '../store/store-replica.ts'
+import { hasStatus, type StorePeer, type StorePeers } from './store-peers.ts'
+
+/** What a {@link CatchUp} and a `Handover` need to know of their store. */
+export interface SyncHost {
+  readonly replica: StoreReplica
+  readonly peers: StorePeers
+  /** Whether the search for peers is over, so that no further replica is expected to appear. */
+  isSearchOver(): boolean
+}
+
+/**
+ * Syncs a replica with its peers, in both directions. One peer that has caught up is enough. A peer that is itself
+ * catching up may lack records, so if there is no other kind, the replica syncs with all of them.
+ */
+export class CatchUp {
+  readonly #host: SyncHost
+  readonly #onDone: () => void
+  readonly #synced = new Set<PeerId>()
+  /** The peers whose last sync failed, in the order of their failures. */
+  readonly #failed = new Set<PeerId>()
+  #state: 'idle' | 'syncing' | 'failed' | 'done' = 'idle'
+
+  constructor(host: SyncHost, onDone: () => void) {
+    this.#host = host
+    this.#onDone = onDone
+  }
+
+  /** Retries after a failure. Call it regularly. */
+  onTick(): void {
+    if (this.#state === 'failed') this.#state = 'idle'
+    this.advance()
+  }
+
+  /** Takes the next step. Call it whenever a peer has appeared, changed its status or gone. */
+  advance(): void {
+    const { replica, peers } = this.#host
+    if (this.#state !== 'idle' || !replica.isLoaded) return
+    const sources = peers.live.filter((peer) => hasStatus(peer, 'catchingUp') === false)
+    const [nearest] = sources
+    if (nearest !== undefined) {
+      // Of a region that starts up, one node fetches from another region, and the rest from that node.
+      if (peers.isNearby(nearest) || peers.isFirstInRegion) this.#sync(this.#pick(sources), true)
+      return
+    }
+    if (!this.#host.isSearchOver()) return
+    const remaining = peers.live.filter(({ id }) => !this.#synced.has(id))
+    if (remaining.length > 0) this.#sync(this.#pick(remaining), false)
+    else this.#finish()
+  }
+
+  /** Returns the nearest peer that has not failed, or else the one whose failure is oldest. */
+  #pick(candidates: readonly StorePeer[]): PeerId {
+    const ids = candidates.map(({ id }) => id)
+    return ids.find((id) => !this.#failed.has(id)) ?? ([...this.#failed].find((id) => ids.includes(id)) as PeerId)
+  }
+
+  /** If this replica has records that the peer lacks, the peer fetches them, and thereby rejects the obsolete ones. */
+  #sync(peer: PeerId, isEnough: boolean): void {
+    const { replica } = this.#host
+    const onSynced = (): void => {
+      this.#synced.add(peer)
+      this.#state = 'idle'
+      if (isEnough) this.#finish()
+      else this.advance()
+    }
+    this.#state = 'syncing'
+    replica.compareWith(peer, (difference) => {
+      if (difference === undefined) return this.#onFailed(peer)
+      if (difference.missingRemotely === 0) onSynced()
+      else replica.requestPull(peer, onSynced)
+    })
+  }
+
+  #onFailed(peer: PeerId): void {
+    this.#failed.delete(peer)
+    this.#failed.add(peer)
+    this.#state = 'failed'
+  }
+
+  #finish(): void {
+    this.#state = 'done'
+    this.#onDone()
+  }
+}

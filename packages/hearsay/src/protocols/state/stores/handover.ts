@@ -1,0 +1,71 @@
+import type { PeerId } from '../../../core/env.ts'
+import type { SyncHost } from './catch-up.ts'
+import { hasStatus, type StorePeer } from './store-peers.ts'
+
+/** A further peer is asked after this many ticks without a confirmation. */
+const TICKS_PER_PEER = 4
+/** The maximum number of peers that fetch from a leaving replica at once. */
+const MAX_ASKED = 3
+
+/** Makes one peer that is not leaving fetch all records of a replica that is about to close, and confirm it. */
+export class Handover {
+  readonly #host: SyncHost
+  readonly #isDurable: boolean
+  #onDone: ((isConfirmed: boolean) => void) | undefined
+  readonly #asked = new Set<PeerId>()
+  /** The peers that have refused or failed since the last tick. */
+  readonly #failed = new Set<PeerId>()
+  /** The number of failures of each peer. */
+  readonly #failures = new Map<PeerId, number>()
+  #ticks = 0
+
+  /**
+   * @param isDurable - Whether the replica is on disk, in which case peers that are durable too are asked first.
+   * @param onDone - Called with false if no peer can take the records. A peer that is slow is waited for indefinitely.
+   */
+  constructor(host: SyncHost, isDurable: boolean, onDone: (isConfirmed: boolean) => void) {
+    this.#host = host
+    this.#isDurable = isDurable
+    this.#onDone = onDone
+  }
+
+  /** Retries after a failure, and asks a further peer if the others are slow. Call it regularly. */
+  onTick(): void {
+    this.#failed.clear()
+    this.advance(++this.#ticks % TICKS_PER_PEER === 0 ? MAX_ASKED : 1)
+  }
+
+  /** Takes the next step. Call it whenever a peer has appeared, changed its status or gone. */
+  advance(maxAsked = 1): void {
+    const { replica, peers } = this.#host
+    if (this.#onDone === undefined || this.#asked.size >= maxAsked) return
+    const staying = peers.live.filter((peer) => hasStatus(peer, 'leaving') !== true)
+    const candidates = staying.filter(({ id }) => !this.#asked.has(id) && !this.#failed.has(id))
+    const [peer] = candidates.sort((a, b) => this.#costOf(a) - this.#costOf(b))
+    if (peer !== undefined && replica.isLoaded) this.#ask(peer.id)
+    else if (staying.length === 0 && this.#asked.size === 0 && this.#host.isSearchOver()) this.#finish(false)
+  }
+
+  #costOf(peer: StorePeer): number {
+    const isVolatile = this.#isDurable && hasStatus(peer, 'durable') !== true
+    const failures = this.#failures.get(peer.id) ?? 0
+    return 4 * failures + 2 * Number(isVolatile) + Number(hasStatus(peer, 'catchingUp') !== false)
+  }
+
+  #ask(peer: PeerId): void {
+    this.#asked.add(peer)
+    this.#host.replica.requestPull(peer, (isStored) => {
+      this.#asked.delete(peer)
+      if (isStored) return this.#finish(true)
+      this.#failed.add(peer)
+      this.#failures.set(peer, (this.#failures.get(peer) ?? 0) + 1)
+      this.advance()
+    })
+  }
+
+  #finish(isConfirmed: boolean): void {
+    const onDone = this.#onDone
+    this.#onDone = undefined
+    onDone?.(isConfirmed)
+  }
+}
