@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { HearsayNode, LeaveResult } from '../../index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 
@@ -87,6 +87,16 @@ describe('leave() with payloads', () => {
     net.pause(silent)
     expect(reasons(await net.settle(a.leave({ timeoutMs: 4000 })))).toEqual([])
     expect([accepts.stats().payloads.offered, warnings]).toEqual([1, ['ERR_CALLBACK']])
+  })
+
+  it('asks more members than it does at once, without a warning from Node.js', async () => {
+    const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    onTestFinished(() => emitWarning.mockRestore())
+    const net = virtualNetwork()
+    const [a, b] = (await net.createCluster(20)) as Three
+    accept(b)
+    await net.settle(a.share(Uint8Array.of(1)))
+    expect([reasons(await net.settle(a.leave())), emitWarning.mock.calls]).toEqual([[], []])
   })
 
   it('reports a handover that takes too long', async () => {

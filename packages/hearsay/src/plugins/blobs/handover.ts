@@ -132,7 +132,8 @@ export class Handover {
 
   /** Sends a request, and confirms the payloads in its response. A member that is leaving refuses it. */
   async #ask(member: string, method: string, request: readonly string[], signal: AbortSignal): Promise<string[]> {
-    const options = { signal, timeoutMs: NO_TIMEOUT_MS }
+    // Each request gets its own signal, because Node.js warns about more than 10 listeners on one.
+    const options = { signal: AbortSignal.any([signal]), timeoutMs: NO_TIMEOUT_MS }
     const response = await this.#rpc.request(member, method, request.join(' '), options).then(words, (): string[] => [])
     for (const id of response) this.#unconfirmed.delete(id)
     return response
