@@ -90,7 +90,7 @@ describe('partition detection', () => {
     await net.until(() => reports.length > 0, 60_000)
     expect([reports[0]?.isComplete, reports[0]?.phases.at(-1)]).toMatchObject([
       false,
-      { phase: 'verification', done: 0 },
+      { phase: 'data', done: 1 },
     ])
   })
 
