@@ -45,7 +45,7 @@ export interface Reserve {
 /** A witness's position on one reserve. */
 export interface Vote {
   readonly reserve: number
-  /** The total that the owner may withdraw. It is final once `heir` is set. */
+  /** The total that the owner may withdraw. It is final while `heir` is set. */
   readonly granted: number
   /** The witness that should inherit the reserve. A witness that names itself is a candidate. */
   readonly heir: string | undefined

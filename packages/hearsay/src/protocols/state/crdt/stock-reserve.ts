@@ -48,7 +48,7 @@ export function reviewWitnesses(ledger: EscrowLedger, owner: string, account: Ac
 function needsOtherWitnesses(ledger: EscrowLedger, owner: string, reserve: Reserve): boolean {
   const { witnesses } = reserve
   const tally = new Tally(ledger, owner, reserve)
-  const unusable = witnesses.filter((witness) => !ledger.isActive(witness) || tally.voteOf(witness)?.heir !== undefined)
+  const unusable = witnesses.filter((witness) => !tally.canVote(witness))
   if (unusable.length === 0)
     return witnesses.length < MAX_WITNESSES && chooseWitnesses(ledger, owner).length > witnesses.length
   return 2 * unusable.filter((witness) => tally.grantOf(witness) < UNLIMITED).length <= witnesses.length

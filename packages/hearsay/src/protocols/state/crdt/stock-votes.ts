@@ -35,6 +35,12 @@ export class Tally {
     return vote?.reserve === this.#reserve.id ? vote : undefined
   }
 
+  /** Returns whether a witness is active, and has neither voted for an heir nor granted everything. */
+  canVote(witness: string): boolean {
+    const { granted, heir } = this.voteOf(witness) ?? {}
+    return this.#ledger.isActive(witness) && granted !== UNLIMITED && heir === undefined
+  }
+
   /** Returns the units that `candidate` may inherit, or undefined unless more than half of the witnesses support it. */
   inheritanceOf(candidate: string): number | undefined {
     const { witnesses, deposited } = this.#reserve
@@ -47,7 +53,8 @@ export class Tally {
   /** Returns a witness's limit. One whose vote can never support an heir has no reason to limit the owner. */
   grantOf(witness: string): number {
     const choice = this.#choiceOf(witness)
-    if (this.#ledger.get(choice).isLeaving && this.voteOf(choice)?.heir === undefined) return UNLIMITED
+    const { heir, granted } = this.voteOf(choice) ?? {}
+    if (heir === undefined && (granted === UNLIMITED || this.#ledger.get(choice).isLeaving)) return UNLIMITED
     return this.voteOf(witness)?.granted ?? 0
   }
 
@@ -91,6 +98,7 @@ function nextVote(ledger: EscrowLedger, self: string, owner: string, reserve: Re
   if (vote.granted === UNLIMITED || vote.inherited !== undefined) return undefined
   const { candidate } = tally
   if (vote.heir === self) {
+    if (!ledger.isSuspected(owner)) return { ...vote, heir: undefined, granted: UNLIMITED }
     const inherited = tally.inheritanceOf(self)
     if (inherited !== undefined) return { ...vote, inherited }
     const isOutranked = reserve.witnesses.indexOf(candidate ?? self) < reserve.witnesses.indexOf(self)
@@ -100,9 +108,5 @@ function nextVote(ledger: EscrowLedger, self: string, owner: string, reserve: Re
   if (candidate !== undefined) return { ...vote, heir: candidate }
   if (!ledger.isSuspected(owner))
     return reserve.requested > vote.granted ? { ...vote, granted: reserve.requested } : undefined
-  const first = reserve.witnesses.find((name) => {
-    const { granted, heir } = tally.voteOf(name) ?? {}
-    return ledger.isActive(name) && granted !== UNLIMITED && heir === undefined
-  })
-  return first === self ? { ...vote, heir: self } : undefined
+  return reserve.witnesses.find((name) => tally.canVote(name)) === self ? { ...vote, heir: self } : undefined
 }

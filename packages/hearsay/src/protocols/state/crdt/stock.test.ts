@@ -79,6 +79,29 @@ describe('Stock', () => {
     expect(live[1]?.value.take(100)).toMatchObject({ holders: [{ replica: 'd', rights: 75 }] })
   })
 
+  it('unfreezes a reserve whose witnesses are split between an heir and the live owner, and one of them is dead', () => {
+    const [a, b, c, d, e, f] = shops('abcdef') as [
+      TestReplica,
+      TestReplica,
+      TestReplica,
+      TestReplica,
+      TestReplica,
+      TestReplica,
+    ]
+    a.value.add(100)
+    settle([a, b, c, d, e, f])
+    b.value.onReplicaGone('a')
+    settle([b, c])
+    a.value.onReplicaGone('f')
+    settle([a, d, e])
+    let sold = 0
+    for (let round = 0; round < 150; round++) {
+      if (a.value.take().granted) sold++
+      exchange([a, b, c, d, e])
+    }
+    expect(sold).toBe(100)
+  })
+
   it('loses nothing when a partitioned replica is presumed dead', () => {
     const all = shops('abcdef')
     const [lost, ...others] = all as [TestReplica, ...TestReplica[]]
