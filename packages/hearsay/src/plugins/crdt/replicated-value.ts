@@ -103,7 +103,8 @@ export class ReplicatedValue<Api>
   }
 
   /**
-   * Resolves when all local and remote updates so far are on this node's disk.
+   * Resolves when all local and remote updates so far are on this node's disk. The first update after opening
+   * the value waits for a writer id, usually for one round trip and at most for 3 seconds.
    *
    * @throws {HearsayError} `ERR_UNSUPPORTED` if the value is not durable; `ERR_FILE` or `ERR_DISK_FULL` if its storage has
    *   failed; `ERR_ABORTED`; `ERR_CLOSED`.

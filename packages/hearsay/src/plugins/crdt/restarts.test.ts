@@ -130,6 +130,18 @@ describe('a counter', () => {
     expect(counter.bytes).toBeLessThan(ID_BYTES)
   })
 
+  it('reports an update as unconfirmed if it has passed to a reopened replica, and no peer has it', async () => {
+    const net = virtualNetwork()
+    const [peer, node] = (await net.createCluster(2)) as [HearsayNode, HearsayNode]
+    counterOf(peer)
+    net.pause(peer)
+    const first = node.crdt('hits', Counter)
+    first.value.add(1)
+    void first.close()
+    expect(counterOf(node).value).toBe(1)
+    expect((await net.settle(node.leave())).unconfirmed).toMatchObject([{ name: 'hits' }])
+  })
+
   it('grows by at most 30 bytes per crash', async () => {
     const net = virtualNetwork()
     const keepers = await startKeepers(net, 2)

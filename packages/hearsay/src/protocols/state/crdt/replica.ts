@@ -90,6 +90,12 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
     this.apply(delta)
   }
 
+  /** Takes over the writer ids and the draft of the replica that this one replaces. See {@link WriterIds.inherit}. */
+  inherit(previous: CrdtReplica<S, Api>): void {
+    this.#isEmpty &&= previous.isEmpty
+    this.writerIds.inherit(previous.writerIds)
+  }
+
   publish(): void {
     this.writerIds.publish()
   }

@@ -184,6 +184,20 @@ describe('a draft', () => {
     expect([keeper.value.values(), keeper.state.context.replicas()]).toEqual([['kept', 'added'], ['w1']])
   })
 
+  it('is sent only by the replica that has inherited it', () => {
+    const replicas = new Replicas(GCounter)
+    const [keeper, old, current] = [replicas.open(), replicas.open(), replicas.open()]
+    replicas.runJob(keeper, (counter) => counter.add(1))
+    old.value.add(10)
+    current.inherit(old)
+    current.publish()
+    keeper.writerIds.lend(old.replica)
+    old.receive(keeper.encode())
+    old.publish()
+    for (const bytes of [old.encode(), ...replicas.sent]) keeper.receive(bytes)
+    expect(keeper.value.value).toBe(11)
+  })
+
   it('gets a new id if the sum would not be a safe integer', () => {
     const replicas = new Replicas(GCounter)
     const keeper = replicas.open()

@@ -46,6 +46,8 @@ export class WriterIds<S extends CrdtState<S>> {
   #id: string | undefined
   #draft: Draft<S> | undefined
   #updates = 0
+  /** Whether another replica has inherited the draft, which this one must then never send. */
+  #isReplaced = false
 
   constructor(owner: WriterIdsOwner<S>) {
     const { replica, state, reuse } = owner
@@ -119,7 +121,7 @@ export class WriterIds<S extends CrdtState<S>> {
 
   /** Stops waiting for an id to reuse, and sends the draft under a new id. */
   publish(): void {
-    if (this.#draft !== undefined) this.#sendDraft(this.#draft, this.#newId)
+    if (this.#draft !== undefined && !this.#isReplaced) this.#sendDraft(this.#draft, this.#newId)
   }
 
   /** Transfers one spare id to another replica, unless that replica has one or this one needs it. */
@@ -149,6 +151,7 @@ export class WriterIds<S extends CrdtState<S>> {
   inherit(previous: WriterIds<S>): void {
     const [id, draft] = [previous.#id, previous.#draft]
     this.#holders = [...this.#holders, ...previous.#holders.slice(0, MAX_PREDECESSORS)]
+    previous.#isReplaced = true
     if (id !== undefined && this.#state?.progressOf(id) === previous.#state?.progressOf(id)) this.#id = id
     if (draft === undefined) return
     this.#newId = previous.#newId
@@ -171,7 +174,7 @@ export class WriterIds<S extends CrdtState<S>> {
   /** Rebases the draft onto a spare id, if this replica holds one and has all of that id's updates. */
   #adoptSpare(): void {
     const [state, draft] = [this.#state, this.#draft]
-    if (state === undefined || draft === undefined) return
+    if (state === undefined || draft === undefined || this.#isReplaced) return
     for (const [id, { progress }] of this.#spares()) {
       const rebased = draft.shared.progressOf(id) >= progress ? state.rebase(this.#newId, id) : undefined
       if (rebased === undefined) continue

@@ -116,11 +116,13 @@ export class OpenValue<S extends CrdtState<S>, Api> {
 
   /** Continues the handover of the replicas that this one replaces. */
   succeed(previous: UntypedValue): void {
+    const old = previous as OpenValue<S, Api>
+    // another copy of the class cannot merge the draft
+    if (old.replica.state.constructor !== this.replica.state.constructor) old.replica.publish()
     this.#predecessors = previous.replicas.map((replica) => new Predecessor(replica, this.sync))
     for (const { id } of previous.sync.peers.live) this.sync.peers.add(id)
-    const old = previous as OpenValue<S, Api>
     if (old.#idSearch !== undefined) this.#idSearch = this.#newIdSearch(old.#idSearch)
-    this.replica.writerIds.inherit(old.replica.writerIds)
+    this.replica.inherit(old.replica)
     this.step(true)
   }
 
