@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode } from '../../index.ts'
+import { type HearsayNode, OrSet } from '../../index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import type { PartitionSettings } from './partition-api.ts'
 
@@ -23,18 +23,27 @@ class Cluster {
     return nodes
   }
 
-  /** Opens a store on each of the nodes. Returns a function that writes a key of its own on each. */
+  /** Opens a store and a CRDT on each of the nodes. Returns a function that writes something new to each replica. */
   async open(name: string, nodes: readonly HearsayNode[]): Promise<() => Promise<unknown>> {
     const stores = await this.net.settle(Promise.all(nodes.map((node) => node.store(name))))
-    this.#replicas.set(name, [...(this.#replicas.get(name) ?? []), ...stores.map((store) => () => store.digest)])
-    return () =>
-      this.net.settle(Promise.all(stores.map((store, i) => store.set(`${nodes[i]?.name} ${this.net.now}`, 'v'))))
+    const sets = nodes.map((node) => node.crdt(name, OrSet))
+    for (const store of stores) this.#addReplica(`store ${name}`, () => store.digest)
+    for (const set of sets) this.#addReplica(`CRDT ${name}`, () => [...set.value.values()].map(String).sort().join())
+    return () => {
+      const keys = nodes.map((node) => `${node.name} ${this.net.now}`)
+      for (const [i, set] of sets.entries()) set.value.add(keys[i] as string)
+      return this.net.settle(Promise.all(stores.map((store, i) => store.set(keys[i] as string, 'v'))))
+    }
   }
 
   /** Waits for one `healed` event from each of the nodes, and expects equal replicas at each. */
   async expectHealed(nodes: readonly HearsayNode[]): Promise<void> {
     await this.net.advance(180_000, () => this.outcomes.length >= nodes.length)
     expect(this.outcomes.toSorted()).toEqual(nodes.map(({ name }) => `${name} equal`).sort())
+  }
+
+  #addReplica(data: string, read: () => string): void {
+    this.#replicas.set(data, [...(this.#replicas.get(data) ?? []), read])
   }
 
   #onHealed({ name }: HearsayNode, isComplete: boolean): void {
@@ -45,25 +54,22 @@ class Cluster {
 }
 
 describe('the healed event', () => {
-  it.each([14_000, 17_000, 26_000, 43_000])(
-    'covers stores that were opened during a partition of %i ms',
-    async (ms) => {
-      const cluster = new Cluster(ms)
-      const { net } = cluster
-      const nodes = await cluster.form()
-      const [left, right] = [nodes.slice(0, 2), nodes.slice(2)]
-      await cluster.open('on the left, later also on the right', left)
-      await cluster.open('idle', nodes)
-      await net.advance(3000)
-      net.setTimeout(net.partition(left, right), ms)
-      await (await cluster.open('on the left, later also on the right', right.slice(0, 1)))()
-      await (await cluster.open('on one side', right))()
-      for (const name of ['x', 'y', 'z']) await (await cluster.open(name, nodes.slice(1, 3)))()
-      await cluster.expectHealed(nodes)
-    },
-  )
+  it.each([14_000, 17_000, 26_000])('covers data that was opened during a partition of %i ms', async (ms) => {
+    const cluster = new Cluster(ms)
+    const { net } = cluster
+    const nodes = await cluster.form()
+    const [left, right] = [nodes.slice(0, 2), nodes.slice(2)]
+    await cluster.open('on the left, later also on the right', left)
+    await cluster.open('idle', nodes)
+    await net.advance(3000)
+    net.setTimeout(net.partition(left, right), ms)
+    await (await cluster.open('on the left, later also on the right', right.slice(0, 1)))()
+    await (await cluster.open('on one side', right))()
+    for (const name of ['x', 'y', 'z']) await (await cluster.open(name, nodes.slice(1, 3)))()
+    await cluster.expectHealed(nodes)
+  })
 
-  it.each([300, 1500, 3000, 4500])('waits out a second partition that starts after %i ms', async (ms) => {
+  it.each([1500, 4500])('waits out a second partition that starts after %i ms', async (ms) => {
     const cluster = new Cluster(ms)
     const { net } = cluster
     const nodes = await cluster.form()

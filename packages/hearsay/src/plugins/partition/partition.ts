@@ -97,14 +97,15 @@ export class Partition {
   }
 
   /** Hands this node's vote over. When the time is up, it still announces that it has left. */
-  async #drain({ signal, report }: Drain, departed: Promise<void>): Promise<void> {
-    const { run, node } = this.#context
+  async #drain(drain: Drain, departed: Promise<void>): Promise<void> {
+    const { signal } = drain
+    const { node } = this.#context
     await new Promise<void>((resolve) => {
-      const giveUp = (): void => resolve(run(() => this.#guard.leave()))
+      const giveUp = (): void => resolve(this.#context.run(() => this.#guard.leave()))
       if (signal.aborted) return giveUp()
       signal.addEventListener('abort', giveUp)
       void departed.then(resolve)
-      run(() => this.#guard.handOver())
+      this.#context.run(() => this.#guard.handOver())
     })
     if (this.#guard.isDepartureConfirmed) return
     const advice =
@@ -112,7 +113,7 @@ export class Partition {
     const message = `no peer confirmed that ${node.name} has left, so the others may count it as missing: ${advice}`
     const { members, missing } = this.#guard.view
     const reason = missing.length < members ? 'timeout' : 'no-peer'
-    report({ kind: 'vote', name: node.name, reason, isOnDisk: false, message })
+    drain.report({ kind: 'vote', name: node.name, reason, isOnDisk: false, message })
   }
 
   #namedView(view: guard.PartitionView): PartitionView {

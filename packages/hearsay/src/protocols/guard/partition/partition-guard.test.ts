@@ -105,7 +105,9 @@ describe('PartitionGuard', () => {
     const ended = [5, 6].map((instanceId) => ({ record: record({ instanceId }), ageMs: 0 }))
     layer.onMessage(B, configurations({ sightings: ended, ended: [5, 6].map(left) }))
     layer.onMessage(B, sightings())
-    const known = (env.takeSent()[0]?.message as Sightings).sightings.map((sighting) => sighting.record.instanceId)
+    const known = ((env.takeSent()[0] as SentMessage).message as Sightings).sightings.map(
+      (sighting) => sighting.record.instanceId,
+    )
     expect(known.slice(1)).toEqual([7])
   })
 
