@@ -58,7 +58,7 @@ class Deploys {
   readonly #rng: Rng
   readonly #shops: Shop[] = []
   readonly #everyValue: Escrow[] = []
-  readonly #leaving: Promise<void>[] = []
+  readonly #leaving: Promise<unknown>[] = []
 
   constructor(seed: number, type: SaleType) {
     this.#type = type
@@ -156,17 +156,17 @@ class Deploys {
   async #reopen(): Promise<void> {
     for (const shop of this.#some(1 + this.#below(2))) {
       this.#transferTo(shop)
-      shop.handle.close()
+      void shop.handle.close()
       shop.handle = this.#openValue(shop.node)
     }
     await this.net.advance(this.#below(20))
   }
 
-  #startLeave({ node }: Shop): Promise<void> {
+  #startLeave({ node }: Shop): Promise<unknown> {
     this.leaves++
-    const left = node.leave().then(({ unconfirmed }) => {
-      for (const { message } of unconfirmed) this.unconfirmed.push(`${node.name}: ${message}`)
-    })
+    const left = node
+      .leave()
+      .then(({ unconfirmed }) => this.unconfirmed.push(...unconfirmed.map(({ message }) => `${node.name}: ${message}`)))
     this.#leaving.push(left)
     return left
   }

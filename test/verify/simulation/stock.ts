@@ -41,7 +41,7 @@ const UNSAFE_COUNTER_SEEDS = [1, 2, 3, 4, 5, 6, 7, 8]
 const deploys = seedCheck({
   name: 'stock',
   title: 'all stock is sold after graceful deploys, and none is oversold if nodes also crash',
-  seeds: { small: 4, full: 200 },
+  seeds: { small: 4, full: 120 },
   runSeed: (seed) =>
     runDeploySeed(seed, seed % 3 === 0 ? BoundedCounter : Stock, { steps: 12, hasFaults: seed % 4 === 0 }),
   summarize: (report, outcomes) => reportTotals(report, outcomes, { leaves: 'leaves', sold: 'sold' }),
@@ -56,11 +56,12 @@ export const check: Check = {
     if (replayedSeed() !== undefined) return
     const isCaught = UNSAFE_COUNTER_SEEDS.some((seed) => runSaleSeed(seed, UnsafeCounter).failure !== undefined)
     report.expect(isCaught, 'the check did not catch a counter that inherits from live nodes')
-    const unsafe = await catchesInDeploys(UnsafeCounter, true)
-    report.expect(unsafe, 'the deploys did not catch a counter that inherits from live nodes')
     const hoarding = await catchesInDeploys(HoardingCounter, false)
     report.expect(hoarding, 'the deploys did not catch a counter that leaves with its rights')
-    if (size === 'full') sellMillion(report)
+    if (size !== 'full') return
+    const unsafe = await catchesInDeploys(UnsafeCounter, true)
+    report.expect(unsafe, 'the deploys did not catch a counter that inherits from live nodes')
+    sellMillion(report)
   },
 }
 

@@ -43,8 +43,8 @@ describe.each<Crdt<EscrowLedger, Escrow>>([BoundedCounter, Stock])('the handover
 
   it('completes if the node reopens the value twice and leaves at once', async () => {
     const { net, nodes, shops } = await openShops()
-    shops[0].close()
-    nodes[0].crdt('tickets', type).close()
+    void shops[0].close()
+    void nodes[0].crdt('tickets', type).close()
     nodes[0].crdt('tickets', type)
     expect(await net.settle(nodes[0].leave())).toEqual({ unconfirmed: [] })
     expect(await sellOut(net, shops.slice(1))).toBe(1000)
@@ -53,7 +53,7 @@ describe.each<Crdt<EscrowLedger, Escrow>>([BoundedCounter, Stock])('the handover
   it('completes after a partition during which the value was reopened', async () => {
     const { net, nodes, shops } = await openShops()
     const heal = net.partition([nodes[0]], nodes.slice(1))
-    shops[0].close()
+    void shops[0].close()
     shops[0] = nodes[0].crdt('tickets', type)
     await net.advance(30_000)
     heal()

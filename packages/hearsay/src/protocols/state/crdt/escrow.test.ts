@@ -33,13 +33,13 @@ class History {
   }
 
   step(): void {
-    const [shop, any, other] = [this.#pick(this.open), this.#pick(this.all), this.#pick(this.all)]
+    const [shop, one, other] = [this.#pick(this.open), this.#pick(this.all), this.#pick(this.all)]
     const [roll, amount] = [this.#below(100), 1 + this.#below(9)]
-    if (roll < 35) any.receive(other.encode())
-    else if (roll < 65) any.receive(this.#pick(this.#deltas.slice(roll < 60 ? -10 : 0)))
+    if (roll < 35) one.receive(other.encode())
+    else if (roll < 65) one.receive(this.#pick(this.#deltas.slice(roll < 60 ? -10 : 0)))
     else if (roll < 78) this.take(shop, roll < 72 ? amount : shop.value.available || 1)
     else if (roll < 84) shop.value.transfer(other.replica, amount)
-    else if (roll < 92) any.value.onReplicaGone(other.replica)
+    else if (roll < 92) one.value.onReplicaGone(other.replica)
     else if (roll < 97) {
       shop.value.add(10 * amount)
       this.left += 10 * amount
