@@ -12,13 +12,13 @@ it.each([
   [31, '16a41f66c469e564'],
   [135, 'b4f2450d998ece55'],
 ])('hashes %i bytes like the reference implementation', (length, expected) => {
-  const words = new Uint32Array(2)
+  const words = new Int32Array(2)
   murmur3(
     Uint8Array.from({ length: 200 }, (_, i) => i * 37 + 11),
     length,
     words,
   )
   const digest = Buffer.alloc(8)
-  for (const [i, word] of words.entries()) digest.writeUInt32LE(word, 4 * i)
+  for (const [i, word] of words.entries()) digest.writeInt32LE(word, 4 * i)
   expect(digest.toString('hex')).toBe(expected)
 })

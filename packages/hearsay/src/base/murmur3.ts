@@ -7,8 +7,12 @@ const C4 = 0xa1e38b93
  * Computes MurmurHash3_x86_128 (Austin Appleby, 2011) of `bytes[0, length)` with seed 0, and stores its first two 32-bit
  * words in `into`. It detects accidental corruption, but is not collision resistant.
  */
-export function murmur3(bytes: Uint8Array, length: number, into: Uint32Array): void {
-  let [h1, h2, h3, h4, at] = [0, 0, 0, 0, 0]
+export function murmur3(bytes: Uint8Array, length: number, into: Int32Array): void {
+  let h1 = 0
+  let h2 = 0
+  let h3 = 0
+  let h4 = 0
+  let at = 0
   for (; at + 16 <= length; at += 16) {
     h1 = (Math.imul(rotate(h1 ^ scramble(wordAt(bytes, at), C1, 15, C2), 19) + h2, 5) + 0x561ccd1b) | 0
     h2 = (Math.imul(rotate(h2 ^ scramble(wordAt(bytes, at + 4), C2, 16, C3), 17) + h3, 5) + 0x0bcaa747) | 0

@@ -88,10 +88,7 @@ describe('partition detection', () => {
     a.on('healed', (report) => reports.push(report))
     heal()
     await net.until(() => reports.length > 0, 60_000)
-    expect([reports[0]?.isComplete, reports[0]?.phases.at(-1)]).toMatchObject([
-      false,
-      { phase: 'data', done: 1 },
-    ])
+    expect([reports[0]?.isComplete, reports[0]?.phases.at(-1)]).toMatchObject([false, { phase: 'data', done: 1 }])
   })
 
   it('reports a one-way link failure', async () => {

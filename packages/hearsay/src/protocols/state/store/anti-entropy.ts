@@ -27,6 +27,8 @@ const BACKUP_PERIODS = 30
 /** The maximum number of callbacks that wait for the next comparison with one peer. */
 const MAX_QUEUED = 64
 const MAX_PEERS = 128
+/** A page is merged in parts of this size, so that the decoded records are garbage before the next collection. */
+const MERGE_RECORDS = 256
 
 /** Called with the result of a comparison, or with undefined if the peer did not respond. */
 export type OnCompared = (difference: ReplicaDifference | undefined) => void
@@ -217,11 +219,14 @@ export class StoreAntiEntropy {
       if (isMerged) this.#continue(running)
       else isLast = !this.#sendNext(running)
     })
-    const { received, changed, isComplete } = this.#host.merge(exchange.options.peer, records)
+    for (let start = 0; start < records.length; start += MERGE_RECORDS) {
+      const part = records.slice(start, start + MERGE_RECORDS)
+      const { received, changed, isComplete } = this.#host.merge(exchange.options.peer, part)
+      exchange.isComplete &&= isComplete
+      for (const record of received) exchange.onRecord(record)
+      this.#count(0, changed)
+    }
     isMerged = true
-    exchange.isComplete &&= isComplete
-    for (const record of received) exchange.onRecord(record)
-    this.#count(0, changed)
     if (isLast) this.#finish(running)
   }
 

@@ -6,7 +6,7 @@ import { DecodeError } from '../encoding/decode-error.ts'
 /** Every row that a store writes ends with a checksum of this size. */
 export const CHECKSUM_BYTES = 8
 
-const hash = new Uint32Array(2)
+const hash = new Int32Array(2)
 
 /** Overwrites the last {@link CHECKSUM_BYTES} bytes with the checksum of the others. */
 export function writeChecksum(bytes: Uint8Array): void {
@@ -15,12 +15,12 @@ export function writeChecksum(bytes: Uint8Array): void {
   for (let i = 0; i < CHECKSUM_BYTES; i++) bytes[end + i] = (hash[i >> 2] as number) >>> (8 * (i & 3))
 }
 
-/** @throws {DecodeError} Unless the bytes end with their checksum. */
-export function verifyChecksum(bytes: Uint8Array): void {
+/** Returns whether the bytes end with their checksum. */
+export function hasChecksum(bytes: Uint8Array): boolean {
   const end = bytes.length - CHECKSUM_BYTES
-  if (end > 0) murmur3(bytes, end, hash)
-  if (end <= 0 || wordAt(bytes, end) >>> 0 !== hash[0] || wordAt(bytes, end + 4) >>> 0 !== hash[1])
-    throw new DecodeError('checksum mismatch', Math.max(0, end))
+  if (end <= 0) return false
+  murmur3(bytes, end, hash)
+  return wordAt(bytes, end) === hash[0] && wordAt(bytes, end + 4) === hash[1]
 }
 
 /** Returns 52 bits of the trailing checksum, so that the sum of two is still an exact number. */
@@ -39,8 +39,8 @@ export function withChecksum(writer: ByteWriter): Uint8Array {
 
 /** Decodes the output of {@link withChecksum}. Returns undefined if it is corrupt. */
 export function readChecked<T>(bytes: Uint8Array, read: (reader: ByteReader) => T): T | undefined {
+  if (!hasChecksum(bytes)) return undefined
   try {
-    verifyChecksum(bytes)
     return read(new ByteReader(bytes.subarray(0, -CHECKSUM_BYTES)))
   } catch (error) {
     if (error instanceof DecodeError) return undefined

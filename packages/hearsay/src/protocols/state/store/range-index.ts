@@ -96,6 +96,11 @@ export class RangeIndex {
     return this.#loadedTo === ''
   }
 
+  /** Returns whether a key is known to be higher than all keys, as each key of a first sync is. */
+  isPastEnd(key: string): boolean {
+    return key > this.#lastKey && this.isLoaded
+  }
+
   /** Indexes the next records, until about `budget` bytes have been read. Calls `visit` for each. */
   load(budget: number, visit: (record: EncodedRecord) => void): void {
     let left = budget

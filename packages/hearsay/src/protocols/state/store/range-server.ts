@@ -1,5 +1,6 @@
 import type { Env, PeerId } from '../../../core/env.ts'
 import { type Bandwidth, MIN_LEVELS } from './bandwidth.ts'
+import { checksumOf } from './checksum.ts'
 import type { KeyRange } from './keys.ts'
 import {
   type FetchRequest,
@@ -96,10 +97,10 @@ export class RangeServer {
     }
     let [size, scanned] = [0, 0]
     for (const range of ranges) {
-      for (const { key, id, bytes } of this.#host.records.scan(range)) {
+      for (const [key, bytes] of this.#host.records.scanBytes(range)) {
         if (size >= maxBytes || scanned >= MAX_SCANNED_BYTES || records.length === MAX_ITEMS.records) return page(key)
         scanned += bytes.length
-        if (missing.size > 0 && missing.delete(id)) continue
+        if (missing.size > 0 && missing.delete(checksumOf(bytes))) continue
         records.push(bytes)
         size += bytes.length
       }

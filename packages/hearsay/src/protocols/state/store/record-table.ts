@@ -1,6 +1,6 @@
 import { ByteWriter } from '../encoding/byte-writer.ts'
 import { DecodeError } from '../encoding/decode-error.ts'
-import { readChecked, withChecksum } from './checksum.ts'
+import { hasChecksum, readChecked, withChecksum } from './checksum.ts'
 import { DeletionHistory } from './deletion-history.ts'
 import { deadlineOf, neededUntil, purgeTime, withoutExpired } from './expiry.ts'
 import { ALL_KEYS, FIRST_KEY, isBelow, type KeyRange, METADATA_KEYS } from './keys.ts'
@@ -84,7 +84,7 @@ export class RecordTable {
 
   /** Returns a key's record, or undefined if it is absent or corrupt. */
   read(key: string): EncodedRecord | undefined {
-    const bytes = key < FIRST_KEY ? undefined : this.storage.get(key)
+    const bytes = key < FIRST_KEY || this.index.isPastEnd(key) ? undefined : this.storage.get(key)
     return bytes && this.#decode(key, bytes)
   }
 
@@ -94,6 +94,17 @@ export class RecordTable {
       if (!isBelow(key, to)) return
       const record = this.#decode(key, bytes)
       if (record !== undefined) yield record
+    }
+  }
+
+  /** Like {@link scan}, but only verifies the checksums, which is several times faster than decoding the records. */
+  *scanBytes({ from, to }: KeyRange): Generator<readonly [key: string, bytes: Uint8Array]> {
+    for (const entry of this.storage.entries(from < FIRST_KEY ? FIRST_KEY : from)) {
+      const key = entry[0]
+      if (!isBelow(key, to)) return
+      if (!hasChecksum(entry[1]))
+        this.#decode(key, entry[1]) // reports the damage
+      else if (!this.isDamaged(key)) yield entry
     }
   }
 

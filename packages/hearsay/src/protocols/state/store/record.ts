@@ -10,7 +10,7 @@ import {
 import { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
 import { DecodeError } from '../encoding/decode-error.ts'
-import { CHECKSUM_BYTES, checksumOf, verifyChecksum, writeChecksum } from './checksum.ts'
+import { CHECKSUM_BYTES, checksumOf, hasChecksum, writeChecksum } from './checksum.ts'
 import { type CausalDependency, readDependencies, writeDependencies } from './dependencies.ts'
 import { compareVersions, latestByClock, type Version } from './version.ts'
 
@@ -105,7 +105,7 @@ export function encodeRecord(record: StoreRecord): EncodedRecord {
  * @throws {DecodeError} If the record is malformed, belongs to another key, or its checksum does not match.
  */
 export function decodeRecord(bytes: Uint8Array, expectedKey?: string): EncodedRecord {
-  verifyChecksum(bytes)
+  if (!hasChecksum(bytes)) throw new DecodeError('record checksum mismatch', bytes.length)
   const from = new VarintReader(bytes, 1, bytes.length - CHECKSUM_BYTES)
   const flags = bytes[0] as number
   if (flags >> 4 !== FORMAT) throw new DecodeError(`unknown record format ${flags >> 4}`, 0)
@@ -114,19 +114,13 @@ export function decodeRecord(bytes: Uint8Array, expectedKey?: string): EncodedRe
   const count = flags & FLAGS.hasLists ? from.next() : 1
   const otherCount = flags & FLAGS.hasLists ? from.next() : 0
   if (!(count >= 1 && count <= MAX_VERSIONS)) throw new DecodeError(`a record cannot have ${count} versions`, 0)
-  const stamps: HybridTimestamp[] = []
-  while (stamps.length < otherCount) stamps.push(readStamp(bytes, from))
-  const versions: Version[] = []
-  for (let previous: Version | undefined; versions.length < count; ) {
-    const version = readVersion(bytes, from, (flags & FLAGS.hasDependencies) !== 0)
-    if (previous !== undefined && compareVersions(previous, version) <= 0)
-      throw new DecodeError('a version is out of order', from.at)
-    versions.push((previous = version))
-    stamps.push(version.stamp)
-  }
-  if (!from.isAtEnd) throw new DecodeError('the record is truncated or has trailing bytes', bytes.length)
   const keepsAll = (flags & FLAGS.keepsAll) !== 0
-  return { key, versions, seen: latestByClock(stamps), keepsAll, replacedUntilMs, bytes, id: checksumOf(bytes) }
+  const others = otherCount === 0 ? undefined : readStamps(bytes, from, otherCount)
+  const versions = readVersions(bytes, from, count, (flags & FLAGS.hasDependencies) !== 0)
+  if (!from.isAtEnd) throw new DecodeError('the record is truncated or has trailing bytes', bytes.length)
+  const stamps = count === 1 ? [(versions[0] as Version).stamp] : versions.map(({ stamp }) => stamp)
+  const seen = latestByClock(others === undefined ? stamps : [...others, ...stamps])
+  return { key, versions, seen, keepsAll, replacedUntilMs, bytes, id: checksumOf(bytes) }
 }
 
 /** Returns the key of a possibly corrupt record, if it is readable. */
@@ -190,6 +184,23 @@ function readStamp(bytes: Uint8Array, from: VarintReader): HybridTimestamp {
   from.skip(TIMESTAMP_BYTES)
   if (Number.isNaN(from.at)) throw new DecodeError('a timestamp is truncated', bytes.length)
   return timestampAt(bytes, at)
+}
+
+function readStamps(bytes: Uint8Array, from: VarintReader, count: number): HybridTimestamp[] {
+  const stamps: HybridTimestamp[] = []
+  while (stamps.length < count) stamps.push(readStamp(bytes, from))
+  return stamps
+}
+
+function readVersions(bytes: Uint8Array, from: VarintReader, count: number, hasLists: boolean): Version[] {
+  const versions = [readVersion(bytes, from, hasLists)] // an empty array would grow by 17 slots
+  while (versions.length < count) {
+    const version = readVersion(bytes, from, hasLists)
+    if (compareVersions(versions.at(-1) as Version, version) <= 0)
+      throw new DecodeError('a version is out of order', from.at)
+    versions.push(version)
+  }
+  return versions
 }
 
 /** A truncated field leaves the reader in its failed state, which the caller checks. */
