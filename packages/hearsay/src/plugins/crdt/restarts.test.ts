@@ -123,7 +123,7 @@ describe('a counter', () => {
     for (let i = 0; i < 300; i++) {
       const handle = node.crdt('hits', Counter)
       handle.value.add(1)
-      handle.close()
+      void handle.close()
       await net.advance(i % 3 === 2 ? 200 : Math.floor(i / 20))
     }
     expect(counter.value).toBe(300)
