@@ -58,7 +58,7 @@ export class OpenStore<T> {
   /** The `reject` functions of writes that are not yet durable. */
   readonly #unflushed = new Set<(error: HearsayError) => void>()
   readonly #closeListeners = new Set<() => void>()
-  #resolveReleased = (_: Promise<void>): void => {}
+  #resolveReleased: (releasing: Promise<void>) => void = () => {}
   #failure: HearsayError | undefined
   #isClosed = false
   #handover: Promise<UnconfirmedState[]> | undefined

@@ -45,7 +45,7 @@ function check(seed: number, keyCount: number): void {
       for (const range of [whole, ...table.index.divide(whole, 4)]) {
         const expected = new Totals()
         for (const [key, record] of model) if (key >= range.from && isBelow(key, range.to)) expected.add(record)
-        expect({ ...table.index.totalsOf(range) }).toEqual({ ...expected })
+        expect(table.index.totalsOf(range)).toEqual(expected)
       }
   }
 }

@@ -306,15 +306,15 @@ describe('a comparison', () => {
 
   /** Runs a comparison, and returns its result and the keys that it fetched, in order. */
   function compare(fixture: Fixture, other: Fixture): readonly [ReplicaDifference | undefined, string[]] {
-    let result: ReplicaDifference | undefined
+    const results: (ReplicaDifference | undefined)[] = []
     const fetched: string[] = []
-    fixture.store.compareWith(B, (difference) => (result = difference), { listsKeys: true })
-    for (let [from, to] = [fixture, other]; result === undefined; [from, to] = [to, from]) {
+    fixture.store.compareWith(B, (difference) => results.push(difference), { listsKeys: true })
+    for (let [from, to] = [fixture, other]; results.length === 0; [from, to] = [to, from]) {
       const [message] = from.sent() as [StoreMessage]
       if (message.tag === STORE_TAGS.page) fetched.push(...message.records.map((record) => decodeRecord(record).key))
       to.store.onMessage(B, message)
     }
-    return [result, fetched]
+    return [results[0], fetched]
   }
 
   it('fetches exactly the records that differ, for any two sets of keys', () => {
