@@ -62,8 +62,11 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     let folder: ValueFolder<S> | undefined
     const storage = await context.host.openStorage(path, (error) => folder && folder.#fail(error))
     try {
-      folder = new ValueFolder(context, path, storage, name, type)
-      return folder
+      const opened = new ValueFolder(context, path, storage, name, type)
+      folder = opened
+      await new Promise<void>((resolve) => opened.whenSaved(resolve))
+      if (opened.failure !== undefined) throw opened.failure
+      return opened
     } catch (error) {
       await storage.close?.()
       if (!(error instanceof DecodeError)) throw error
