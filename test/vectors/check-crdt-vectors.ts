@@ -85,11 +85,9 @@ function compareClock({ steps }: ClockCase, compare: Compare): void {
   const clock = new HybridClock(() => wallMs, { node: 0 })
   for (const [i, { physical, expected, input, nowBeforeUpdate }] of steps.entries()) {
     wallMs = physical
-    if (input !== undefined) {
-      compare(`step ${i}, before`, readingOf(clock.next()), nowBeforeUpdate)
-      clock.observe({ wallMs: input.wall, logical: input.logical, node: 0 })
-    }
-    compare(`step ${i}`, readingOf(clock.next()), expected)
+    if (input !== undefined) compare(`step ${i}, before`, readingOf(clock.next()), nowBeforeUpdate)
+    const seen = input && { wallMs: input.wall, logical: input.logical, node: 0 }
+    compare(`step ${i}`, readingOf(clock.next(seen)), expected)
   }
 }
 

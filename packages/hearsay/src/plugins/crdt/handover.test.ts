@@ -185,6 +185,17 @@ describe('ready()', () => {
     expect(await net.settle(Promise.all(seen))).toEqual([5, 5])
   })
 
+  it('fetches a state only once over a slow link', async () => {
+    const net = virtualNetwork({ bandwidth: { bytesPerSecond: 50_000 } })
+    const a = await net.createNode({ name: 'a' })
+    a.crdt('set', OrSet).value.add(new Uint8Array(500_000))
+    await net.advance(5000)
+    const late = (await net.createNode({ name: 'b', join: 'a' })).crdt('set', OrSet)
+    await net.settle(late.ready())
+    await net.advance(60_000)
+    expect(a.stats().messagesSent).toMatchObject({ connection: { values_delta: 1 } })
+  })
+
   it('rejects if the only peer cannot be reached, and resolves once it can', async () => {
     const net = virtualNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair

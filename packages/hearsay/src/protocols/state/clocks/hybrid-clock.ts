@@ -1,22 +1,6 @@
 import { resolveNumericOptions } from '../../../base/numeric-options.ts'
 import { compareTimestamps, MAX_LOGICAL, type HybridTimestamp } from './timestamp.ts'
 
-/** Thrown when a remote timestamp is too far in the future to be adopted. */
-export class ClockAheadError extends Error {
-  readonly code = 'ERR_CLOCK_AHEAD'
-  /** The rejected timestamp, which identifies its node. */
-  readonly stamp: HybridTimestamp
-  /** How far the timestamp is ahead of the local wall clock, in milliseconds. */
-  readonly aheadMs: number
-
-  constructor(stamp: HybridTimestamp, aheadMs: number, maxAheadMs: number) {
-    super(`the clock of node ${stamp.node} is ${aheadMs} ms ahead of ours, but at most ${maxAheadMs} ms are allowed`)
-    this.name = 'ClockAheadError'
-    this.stamp = stamp
-    this.aheadMs = aheadMs
-  }
-}
-
 /** Options for a {@link HybridClock}. */
 export interface HybridClockOptions {
   /** A uint32 that is unique to this clock, either assigned or random. */
@@ -66,13 +50,13 @@ export class HybridClock {
     return this.#now()
   }
 
-  /** The latest remote timestamp that is acceptable now, in milliseconds since the Unix epoch. */
+  /** The latest remote timestamp that is plausible now, in milliseconds since the Unix epoch. */
   get maxTimestampMs(): number {
     return this.#now() + this.#options.maxAheadMs
   }
 
   /**
-   * Returns a timestamp later than `seen` and than every timestamp issued or observed so far, except those that are more
+   * Returns a timestamp later than `seen` and than every timestamp issued so far, except those that are more
    * than `maxAheadMs` ahead of the wall clock. A wrong clock therefore affects only the keys that were written with it.
    */
   next(seen?: HybridTimestamp): HybridTimestamp {
@@ -84,14 +68,6 @@ export class HybridClock {
     const stamp = last === undefined || wallMs > last.wallMs ? { wallMs, logical: 0, node } : successor(last, node)
     if (isPlausible(stamp)) this.#last = stamp
     return stamp
-  }
-
-  /** Advances the clock to a remote timestamp. @throws {ClockAheadError} Leaves the clock unchanged. */
-  observe(stamp: HybridTimestamp): void {
-    const aheadMs = stamp.wallMs - this.#now()
-    const { maxAheadMs } = this.#options
-    if (aheadMs > maxAheadMs) throw new ClockAheadError(stamp, aheadMs, maxAheadMs)
-    if (compareTimestamps(stamp, this.#last) > 0) this.#last = stamp
   }
 
   /** Timestamps are unsigned, so a clock that is set before 1970 counts as 0. */

@@ -1,6 +1,6 @@
 import { toHex } from '../../../base/hex.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { LayerEvent } from '../../../core/event.ts'
+import type { ConnectionLostEvent, LayerEvent, UndeliverableEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { DeliveredEvent, MemberGoneEvent, MemberJoinedEvent, PeersFoundEvent } from '../../../core/ports.ts'
 import type { HybridClock } from '../clocks/hybrid-clock.ts'
@@ -15,6 +15,14 @@ import type { CrdtReplicatorPorts } from './ports.ts'
 /** Local deltas are batched for this long. The delay is imperceptible, and it turns a burst into one message. */
 const BATCH_DELAY_MS = 5
 
+type StackEvent =
+  | DeliveredEvent
+  | PeersFoundEvent
+  | MemberJoinedEvent
+  | MemberGoneEvent
+  | ConnectionLostEvent
+  | UndeliverableEvent
+
 /**
  * The protocol layer that replicates named CRDTs. Deltas are broadcast, and missed ones are repaired by anti-entropy:
  * peers compare hashes and, if those differ, exchange summaries and deltas in both directions. The interval backs off
@@ -25,7 +33,14 @@ const BATCH_DELAY_MS = 5
  *   new CrdtReplicator(env, 'web-1', clock, ports)
  */
 export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
-  readonly eventTypes: readonly string[] = ['delivered', 'peers-found', 'member-joined', 'member-gone']
+  readonly eventTypes: readonly string[] = [
+    'delivered',
+    'peers-found',
+    'member-joined',
+    'member-gone',
+    'connection-lost',
+    'undeliverable',
+  ]
   readonly #host: ValueHost
   readonly #open = new Map<string, UntypedValue>()
   #lastId = 0
@@ -141,11 +156,13 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   }
 
   onEvent(event: LayerEvent): void {
-    const stackEvent = event as DeliveredEvent | PeersFoundEvent | MemberJoinedEvent | MemberGoneEvent
+    const stackEvent = event as StackEvent
     if (stackEvent.type === 'delivered') this.#onBroadcast(stackEvent)
     else if (stackEvent.type === 'peers-found') this.#onPeersFound(stackEvent)
     else if (stackEvent.type === 'member-joined') for (const value of this.#open.values()) value.resetInterval()
     else if (stackEvent.type === 'member-gone') this.#onMemberGone(stackEvent)
+    else if (stackEvent.type === 'connection-lost') this.#onConnectionLost(stackEvent.peer)
+    else if (stackEvent.type === 'undeliverable') this.#onConnectionLost(stackEvent.to)
   }
 
   #scheduleFlush(): void {
@@ -175,6 +192,10 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
     const value = [...this.#open.values()].find(({ sync }) => toHex(sync.interest) === key)
     for (const peer of peers) value?.sync.peers.add(peer)
     value?.step()
+  }
+
+  #onConnectionLost(peer: PeerId): void {
+    for (const { sync } of this.#open.values()) sync.peers.onConnectionLost(peer)
   }
 
   #onMemberGone({ member }: MemberGoneEvent): void {

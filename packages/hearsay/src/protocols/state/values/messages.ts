@@ -77,22 +77,3 @@ export interface ValueNotOpen extends Message {
 
 /** Any point-to-point message of the CRDT replicator. Local deltas are broadcast instead. */
 export type CrdtReplicatorMessage = ValueDigest | ValueStatus | ValueSummary | ValueDelta | ValueNotOpen
-
-/** One fragment of a message, or all of a small message. Each layer that uses fragments has its own tags. */
-export interface MessageFragment<Tag extends number> extends Message {
-  readonly tag: Tag
-  /** A random 48-bit message id. */
-  readonly id: number
-  /** The size of the whole message in bytes. */
-  readonly size: number
-  /** The offset of this fragment in the message. */
-  readonly at: number
-  readonly bytes: Uint8Array
-}
-
-/** Requests the fragment that starts at offset `at`. */
-export interface FragmentRequest<Tag extends number> extends Message {
-  readonly tag: Tag
-  readonly id: number
-  readonly at: number
-}

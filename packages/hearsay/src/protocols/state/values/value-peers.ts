@@ -1,7 +1,7 @@
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { ValueProblem } from './events.ts'
-import type { ValueHeader } from './messages.ts'
+import type { ValueDigest, ValueHeader } from './messages.ts'
 import type { CrdtReplicatorPorts } from './ports.ts'
 
 /** Peers kept for an idle value, which is more than its node contacts in half an hour. */
@@ -33,6 +33,10 @@ export class ValuePeer {
   tries = 0
   /** The earliest time for another exchange. */
   retryAt = 0
+  /** Until when a delta from the peer is expected. A large one takes long, and must not be requested twice. */
+  expectsDeltaUntil = 0
+  /** A digest to respond to once that delta has arrived. */
+  deferredDigest: ValueDigest | undefined
   problem: ValueProblem | undefined
 
   constructor(id: PeerId) {
@@ -101,6 +105,12 @@ export class ValuePeers {
     if (this.#peers.get(id)?.replica) this.#departures++
     this.#peers.delete(id)
     this.#notOpen.set(id, Math.max(request, this.#notOpen.get(id) ?? 0))
+  }
+
+  /** Call when messages to or from a peer may have been lost. */
+  onConnectionLost(id: PeerId): void {
+    const peer = this.#peers.get(id)
+    if (peer !== undefined) peer.expectsDeltaUntil = 0
   }
 
   /** Lets exchanges that have failed be tried again at once. */

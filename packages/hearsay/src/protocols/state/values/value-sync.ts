@@ -22,6 +22,8 @@ import { type ValuePeer, ValuePeers } from './value-peers.ts'
 /** The time allowed for an exchange before it is repeated. It doubles with each try, as a large state takes longer. */
 const RETRY_MS = 1000
 const MAX_RETRY_MS = 64_000
+/** How long a delta is expected, unless the connection breaks: enough for 8 MiB at 5 Mbit/s. */
+const DELTA_TIMEOUT_MS = 15_000
 const HASH = new SipHash(new Uint8Array(16))
 const NOTHING = new Uint8Array(0)
 
@@ -103,7 +105,7 @@ export class ValueSync {
 
   /** Fetches what a peer has, unless an exchange with it is in progress. */
   pull(peer: ValuePeer): void {
-    if (this.#beginExchange(peer)) this.#sendSummary(peer.id, false)
+    if (this.#beginExchange(peer) && !this.#expectsDelta(peer)) this.#requestDelta(peer, false)
   }
 
   /** Asks a member to lend a writer id for this replica's draft. */
@@ -196,13 +198,30 @@ export class ValueSync {
     })
   }
 
-  #onDigest(peer: ValuePeer, { hash, request, isQuery, isReply }: ValueDigest): void {
+  #onDigest(peer: ValuePeer, digest: ValueDigest): void {
+    const { hash, request, isQuery, isReply } = digest
     if (hash === this.#summaryHash) {
       peer.problem = undefined
       peer.awaitsDraft = this.replica.writerIds.hasDraft
       this.#confirm(peer.id, request, true)
     } else if (isQuery) this.#sendDiffers(peer.id, request)
-    else this.#sendSummary(peer.id, isReply)
+    else if (this.#expectsDelta(peer)) {
+      if (request >= (peer.deferredDigest?.request ?? 0)) peer.deferredDigest = digest
+    } else if (request !== 0 || !this.#isReceivingFirstState) this.#requestDelta(peer, isReply)
+  }
+
+  /** Every peer that was asked meanwhile would send the whole state again. */
+  get #isReceivingFirstState(): boolean {
+    return !this.isSynced && this.peers.live.some((peer) => this.#expectsDelta(peer))
+  }
+
+  #expectsDelta(peer: ValuePeer): boolean {
+    return this.#setup.env.now() < peer.expectsDeltaUntil
+  }
+
+  #requestDelta(peer: ValuePeer, isReply: boolean): void {
+    peer.expectsDeltaUntil = this.#setup.env.now() + DELTA_TIMEOUT_MS
+    this.#sendSummary(peer.id, isReply)
   }
 
   #onStatus(peer: ValuePeer, { request, hasMerged, isEqual, isSynced, canTakeOver }: ValueStatus): void {
@@ -225,6 +244,9 @@ export class ValueSync {
   }
 
   #onDelta(peer: ValuePeer, { hash, respondsTo, request, isReply, isSynced, bytes }: ValueDelta): void {
+    const { deferredDigest } = peer
+    peer.expectsDeltaUntil = 0
+    peer.deferredDigest = undefined
     this.#merge(bytes)
     if (this.#own(respondsTo) === 0) return // it was computed for another replica, and may be incomplete for this one
     this.#onPulled(peer, respondsTo, isSynced)
@@ -233,6 +255,7 @@ export class ValueSync {
     const isEqual = hash === this.#summaryHash
     this.#confirm(peer.id, request, isEqual)
     if (!isReply && !isEqual) this.#sendDigest(peer.id, { isReply: true })
+    if (deferredDigest !== undefined) this.#onDigest(peer, deferredDigest)
   }
 
   #onPulled(peer: ValuePeer, sequence: number, isSynced: boolean): void {
