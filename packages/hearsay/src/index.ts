@@ -99,6 +99,15 @@ export type {
 } from './plugins/pubsub/topic-api.ts'
 export type { MessageArrival, MessageTrace, TraceOptions } from './plugins/pubsub/tracing.ts'
 export type { Codec, CodecName } from './plugins/shared/codec.ts'
+export type {
+  BackupOptions,
+  BackupProgress,
+  BackupReader,
+  BackupResult,
+  BackupWriter,
+  RestoreOptions,
+  RestoreResult,
+} from './plugins/store/backup-api.ts'
 export type { ReplicatedStore } from './plugins/store/replicated-store.ts'
 export type { StoreQuarantine } from './plugins/store/store-quarantine.ts'
 export type { ClosableStorage } from './host/host.ts'

@@ -27,6 +27,12 @@ export { MAX_PAYLOAD_BYTES } from './protocols/dissemination/index.ts'
 export { validateStoreOptions } from './plugins/store/validate-options.ts'
 export { formatValue, integerInRange, list, object } from './sim/check.ts'
 
+// Backup files, which the CLI reads and writes on its own machine
+export { NODE_FILES } from './platform/node-files.ts'
+export { fileChunks, readFileChunks, writeFileAtomically } from './host/file-chunks.ts'
+export { BackupDecoder } from './plugins/store/backup-format.ts'
+export { hasValue } from './protocols/state/store/record.ts'
+
 // Runtime utilities
 export { fileError } from './host/file-error.ts'
 export { BoundedStream } from './node/bounded-stream.ts'

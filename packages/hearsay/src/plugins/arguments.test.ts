@@ -110,6 +110,7 @@ const ESCROW = {
   transfer: [required(text('other', '')), required(AMOUNT)],
   reclaim: [required({ valid: [], invalid: [...except(), [''], ['unknown']] })],
 }
+const BACKUP = required({ valid: '/backup', invalid: [...except('string', 'function'), ''] })
 const STORE_KEYS = {
   get: [required(text('key'))],
   entries: [text('')],
@@ -219,6 +220,17 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
       batch: [BATCH, options(ACK)],
       session: [text(store.session().token, '!', 'AAAA')],
       compare: [required(text('b', 'unknown')), ABORTABLE],
+      backup: [BACKUP, options({ signal: SIGNAL, onProgress: CALLBACK })],
+      restore: [
+        { ...BACKUP, invalid: [...BACKUP.invalid, () => {}, () => ['text']] },
+        options({
+          signal: SIGNAL,
+          onProgress: CALLBACK,
+          mode: text('merge', 'all'),
+          prefix: text(''),
+          fromStore: text('store', 'other'),
+        }),
+      ],
       watch: [text(''), options({ since: { valid: 0, invalid: except('number') }, signal: SIGNAL })],
     },
   ],

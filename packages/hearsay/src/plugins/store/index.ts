@@ -4,6 +4,7 @@ import type { ReplicatedStore } from './replicated-store.ts'
 import type { OpenStoreOptions, StoreInfo } from './store-api.ts'
 import { StoreRegistry } from './store-registry.ts'
 
+export type * from './backup-api.ts'
 export { ReplicatedStore } from './replicated-store.ts'
 export type * from './store-api.ts'
 

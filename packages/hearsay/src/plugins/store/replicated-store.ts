@@ -1,6 +1,14 @@
 import { checkString, HearsayError } from '../../base/errors.ts'
 import { checkLeaveOptions, DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type LeaveResult } from '../../node/leave.ts'
 import { checkOptionTypes, checkSignalOption } from '../../node/option-types.ts'
+import type {
+  BackupOptions,
+  BackupReader,
+  BackupResult,
+  BackupWriter,
+  RestoreOptions,
+  RestoreResult,
+} from './backup-api.ts'
 import type { OpenStore } from './open-store.ts'
 import type {
   StoreDifference,
@@ -12,7 +20,9 @@ import type {
   WatchOptions,
   WriteAckOptions,
 } from './store-api.ts'
+import { backUpStore } from './store-backup.ts'
 import { StoreQuarantine } from './store-quarantine.ts'
+import { StoreRestore } from './store-restore.ts'
 import { decodeToken, StoreSession } from './store-session.ts'
 import { StoreWatch } from './store-watch.ts'
 import { validateAckOptions, validateSet, validateWrites } from './validate-options.ts'
@@ -219,6 +229,36 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
     const { signal } = checkSignalOption(options)
     this.#store.assertOpen()
     await this.#store.pending.run(() => this.#store.catchUp(), signal)
+  }
+
+  /**
+   * Writes a backup of the local replica, which keeps serving meanwhile. The backup has every write that the replica had
+   * at the call, including deletions, and may have later ones. On a node that has just started, await {@link ready} first.
+   *
+   * @param target - The path of a file, which is replaced atomically, or a function that receives the chunks.
+   * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`; `ERR_CORRUPT` if a stored record is corrupt;
+   *   `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`. An existing file is unchanged then.
+   * @example
+   * const { keys, bytes } = await store.backup('inventory.backup')
+   */
+  backup(target: string | BackupWriter, options: BackupOptions = {}): Promise<BackupResult> {
+    return backUpStore(this.#store, target, options)
+  }
+
+  /**
+   * Verifies a backup, and then writes its records to the store, from where they replicate. Keys that are not in the
+   * backup are left alone. Resolves when the records are durable on this node. A restore that fails after the
+   * verification keeps what it has written, and can be repeated.
+   *
+   * @param source - The path of a file, or a function that returns the chunks.
+   * @throws {HearsayError} `ERR_CORRUPT` if the backup is damaged or truncated; `ERR_BAD_OPTION` if it is not a backup, or
+   *   that of another store; `ERR_UNSUPPORTED` if its format is newer; `ERR_NO_SUCH_FILE`; `ERR_ABORTED`; the errors of
+   *   {@link batch}.
+   * @example
+   * await store.restore('inventory.backup', { mode: 'overwrite', prefix: 'stock/' }) // undoes later changes
+   */
+  async restore(source: string | BackupReader, options: RestoreOptions = {}): Promise<RestoreResult> {
+    return new StoreRestore(this.#store, source, options).run()
   }
 
   /**

@@ -22,7 +22,7 @@ export function quarantineWarning(store: string, { keys }: StoreQuarantinedEvent
   const { code, advice } = quarantineFinding(store, keys.length)
   const named = keys.slice(0, MAX_LISTED_KEYS).map(escapeForTerminal).join(', ')
   const list = keys.length > MAX_LISTED_KEYS ? `${named} and others` : named
-  const problem = `this replica was away for longer than deletions are remembered, so it has set aside keys that may have been deleted: ${list}`
+  const problem = `this replica or a restored backup is older than deletions are remembered, so keys that may have been deleted were set aside: ${list}`
   return { code, message: `store "${store}": ${problem}. ${advice}`, peer: `store ${store}` }
 }
 

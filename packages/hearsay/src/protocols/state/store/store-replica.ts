@@ -25,6 +25,7 @@ import { RecordPusher } from './record-pusher.ts'
 import { receiveRecords } from './record-receiver.ts'
 import { type Change, RecordTable } from './record-table.ts'
 import { NO_REGIONS, type RemoteRegions } from './regions.ts'
+import { ReplicaBackups } from './replica-backups.ts'
 import { ReplicationAcks } from './replication-acks.ts'
 import { CausalSession, type CausalSessionHost } from './session.ts'
 import type { RecordStorage, StorageWrite } from './storage.ts'
@@ -65,6 +66,7 @@ export interface StoreReplicaSetup {
  */
 export class StoreReplica implements Layer<StoreMessage> {
   readonly options: StoreOptions
+  readonly backups: ReplicaBackups
   readonly #env: Env<StoreMessage>
   readonly #wallMs: () => number
   readonly #policies: ConflictPolicies
@@ -117,6 +119,13 @@ export class StoreReplica implements Layer<StoreMessage> {
     this.#settledAt = env.now()
     this.#quarantine = new Quarantine(records.storage)
     this.#builder = new RecordBuilder({ records, view, policies, options: this.options, wallMs, random })
+    this.backups = new ReplicaBackups({
+      ...{ records, policies, options: this.options, wallMs },
+      makeRoom: (keys) => this.#makeRoom(keys),
+      write: (writes, callbacks) => this.batch(writes, callbacks),
+      commit: (changes, callbacks) => this.#commitLocal(changes, callbacks),
+      quarantine: (obsolete) => this.#setAside(obsolete, []),
+    })
     this.#changeFeed = new ChangeFeed(random)
     this.#pulls = new PullRequests(env, bandwidth, TIMER.pull)
     this.#acks = new ReplicationAcks(env, {
@@ -366,7 +375,8 @@ export class StoreReplica implements Layer<StoreMessage> {
   #onPeriod(): void {
     const now = this.#env.now()
     this.#env.setTimer(this.options.periodMs, TIMER.period, 0)
-    if (now - this.#settledAt >= Math.min(SETTLE_MS, this.options.tombstoneMs / 4) && !this.#antiEntropy.hasBacklog) {
+    const hasBacklog = this.#antiEntropy.hasBacklog || this.backups.merges > 0
+    if (now - this.#settledAt >= Math.min(SETTLE_MS, this.options.tombstoneMs / 4) && !hasBacklog) {
       this.#settledAt = now
       this.#records.history.settle()
       this.#records.write([], () => {})
@@ -502,10 +512,14 @@ export class StoreReplica implements Layer<StoreMessage> {
       const before = this.#records.read(key)
       return before?.id === id ? { key, before, after: undefined } : []
     })
-    if (changes.length === 0) return
-    const rows = changes.map(({ before }) => this.#quarantine.add(before))
-    this.#commit(changes, undefined, rows)
-    this.#emit({ type: 'store-quarantined', keys: changes.map(({ key }) => key) })
+    const records = changes.map(({ before }) => before)
+    if (records.length > 0) this.#setAside(records, changes)
+  }
+
+  #setAside(records: readonly EncodedRecord[], removals: readonly Change[]): void {
+    const rows = records.map((record) => this.#quarantine.add(record))
+    this.#commit(removals, undefined, rows)
+    this.#emit({ type: 'store-quarantined', keys: records.map(({ key }) => key) })
   }
 
   #checkClock(peer: PeerId, theirsMs: number, ageMs: number): void {

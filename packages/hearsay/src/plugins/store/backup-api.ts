@@ -1,0 +1,58 @@
+/** Receives a backup chunk by chunk. The next chunk is produced when the returned promise has resolved. */
+export type BackupWriter = (chunk: Uint8Array) => unknown
+
+/** Returns the chunks of a backup, of any size. It is called twice: to verify the backup, and to restore it. */
+export type BackupReader = () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>
+
+/** The progress of a backup or a restore. */
+export interface BackupProgress {
+  readonly phase: 'backup' | 'verify' | 'restore'
+  /** The number of records, including tombstones, that this phase has processed. */
+  readonly records: number
+  /** The number of records in all. It is an estimate, except in the phase `'restore'`. */
+  readonly totalRecords: number
+}
+
+/** Options for `store.backup()`. */
+export interface BackupOptions {
+  /** Stops the operation when aborted. */
+  readonly signal?: AbortSignal | undefined
+  /** Called after each step of up to 1,024 records. An exception stops the operation. */
+  readonly onProgress?: ((progress: BackupProgress) => void) | undefined
+}
+
+/** The contents of a new backup. */
+export interface BackupResult {
+  /** The number of keys that have a value. */
+  readonly keys: number
+  readonly tombstones: number
+  /** The size of the backup. */
+  readonly bytes: number
+}
+
+/** Options for `store.restore()`. */
+export interface RestoreOptions extends BackupOptions {
+  /**
+   * With `'merge'`, the default, records keep their timestamps, so newer writes and deletions win. With `'overwrite'`,
+   * the backup's values are written as new writes, which undoes later writes and deletions of those keys.
+   */
+  readonly mode?: 'merge' | 'overwrite' | undefined
+  /** Restores only the keys that start with this prefix. Default: all keys. */
+  readonly prefix?: string | undefined
+  /** The name of the store that was backed up. Default: the name of this store. */
+  readonly fromStore?: string | undefined
+}
+
+/** What became of a backup's records under the prefix. Each is counted once. */
+export interface RestoreResult {
+  /** Keys that got a value from the backup. */
+  readonly restored: number
+  /** Keys that a newer deletion in the backup has removed. Always 0 with `'overwrite'`. */
+  readonly deleted: number
+  /** Keys that went to `store.quarantine`, because they may have been deleted since. Always 0 with `'overwrite'`. */
+  readonly quarantined: number
+  /** Other tombstones, expired values, and records of which the store has the same or a newer version. */
+  readonly skipped: number
+  /** When the backup was started, in milliseconds since the Unix epoch. */
+  readonly createdAt: number
+}

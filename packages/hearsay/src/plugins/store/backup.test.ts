@@ -1,0 +1,277 @@
+import { describe, expect, it } from 'vitest'
+import type { HearsayNode, OpenStoreOptions, ReplicatedStore, RestoreOptions, RestoreResult } from '../../index.ts'
+import { withChecksum } from '../../protocols/state/store/checksum.ts'
+import { ByteWriter } from '../../protocols/state/encoding/byte-writer.ts'
+import { type MemoryDisk, virtualNetwork } from '../../testing/index.ts'
+
+const DAY_MS = 86_400_000
+const NOTHING = { restored: 0, deleted: 0, quarantined: 0, skipped: 0 }
+
+interface Replica {
+  readonly node: HearsayNode
+  readonly store: ReplicatedStore
+  readonly disk: MemoryDisk
+}
+
+class Cluster {
+  readonly net = virtualNetwork()
+  #count = 0
+
+  /** Starts a replica, in a new cluster unless it has a seed. */
+  async start(seed?: Replica, options: OpenStoreOptions & { name?: string; disk?: MemoryDisk } = {}): Promise<Replica> {
+    const { name = 's', disk, ...storeOptions } = options
+    const join = seed?.node.address ?? []
+    const node = await this.net.createNode({ name: `n${this.#count++}`, join, disk, clockOffsetMs: 20_000 * DAY_MS })
+    const store = await node.store(name, { durable: '/s', ...storeOptions })
+    await this.net.settle(store.ready())
+    return { node, store, disk: this.net.disk(node) }
+  }
+
+  async write({ store }: Replica, values: Record<string, string | undefined>): Promise<void> {
+    await this.net.advance(10)
+    await this.net.settle(store.batch(Object.entries(values).map(([key, value]) => ({ key, value }))))
+  }
+
+  async backUp({ store, disk }: Replica): Promise<Uint8Array> {
+    await this.net.settle(store.backup('/backup'))
+    return disk.readFile('/backup') as Uint8Array
+  }
+
+  restore({ store, disk }: Replica, backup: Uint8Array, options?: RestoreOptions): Promise<RestoreResult> {
+    disk.writeFile('/restore', backup)
+    return this.net.settle(store.restore('/restore', options))
+  }
+
+  async passDays(days: number): Promise<void> {
+    await this.net.advance(70_000)
+    await this.net.fastForward(days * DAY_MS)
+    await this.net.advance(10_000)
+  }
+
+  async converge(a: Replica, b: Replica): Promise<Record<string, string>> {
+    await this.net.advance(10_000)
+    await this.net.until(() => a.store.digest === b.store.digest, 120_000, 100)
+    return contents(b.store)
+  }
+}
+
+function contents(source: Pick<ReplicatedStore, 'entries'>): Record<string, string> {
+  return Object.fromEntries([...source.entries()].map(([key, { text }]) => [key, text]))
+}
+
+function many(count: number, value: string | undefined): Record<string, string | undefined> {
+  return Object.fromEntries(Array.from({ length: count }, (_, i) => [`key/${String(i).padStart(4, '0')}`, value]))
+}
+
+function withCode(code: string, message = /./): unknown {
+  return expect.objectContaining({ code, message: expect.stringMatching(message) as string })
+}
+
+describe('store.backup()', () => {
+  it.each([undefined, '/s'])('has every earlier write while the store is written (durable: %s)', async (durable) => {
+    const cluster = new Cluster()
+    const a = await cluster.start(undefined, { durable })
+    await cluster.write(a, { ...many(2500, 'old'), gone: undefined })
+    let steps = 0
+    const onProgress = (): void => {
+      const changes = { [`a/${++steps}`]: 'behind', 'key/0000': 'new', 'key/2498': undefined, 'key/2499': 'new' }
+      void a.store.batch(Object.entries(changes).map(([key, value]) => ({ key, value })))
+    }
+    const result = await cluster.net.settle(a.store.backup('/backup', { onProgress }))
+    a.disk.cutPower()
+    const backup = a.disk.readFile('/backup') as Uint8Array
+    expect([result, steps, a.disk.list()]).toEqual([
+      { keys: 2499, tombstones: 2, bytes: backup.length },
+      3,
+      ['/backup'],
+    ])
+
+    const b = await cluster.start()
+    const c = await cluster.start(b)
+    expect(await cluster.restore(b, backup)).toMatchObject({ ...NOTHING, restored: 2499, skipped: 2 })
+    expect(await cluster.converge(b, c)).toEqual({ ...many(2498, 'old'), 'key/2499': 'new' })
+    expect(c.node.stores()).toMatchObject([{ tombstones: 2 }])
+  })
+
+  it('keeps the previous file if the disk is full, the signal aborts or the store closes', async () => {
+    const cluster = new Cluster()
+    const a = await cluster.start()
+    const previous = await cluster.backUp(a)
+    await cluster.write(a, many(2500, 'value'))
+    const attempt = async (error: unknown, options = {}): Promise<void> => {
+      await expect(cluster.net.settle(a.store.backup('/backup', options))).rejects.toEqual(error)
+      expect([a.disk.list(), a.disk.readFile('/backup')]).toEqual([['/backup'], previous])
+    }
+    const free = a.disk.fill(60_000)
+    await attempt(withCode('ERR_DISK_FULL'))
+    free()
+    const abort = new AbortController()
+    await attempt(withCode('ERR_ABORTED'), { signal: abort.signal, onProgress: () => abort.abort() })
+    await attempt(withCode('ERR_CLOSED'), { onProgress: () => void a.store.close() })
+  })
+})
+
+describe('store.restore()', () => {
+  it('merges into a live cluster, where the newer write or deletion wins', async () => {
+    const cluster = new Cluster()
+    const [source, a] = [await cluster.start(), await cluster.start()]
+    const b = await cluster.start(a)
+    await cluster.write(a, { older: 'live', deletedBefore: 'live' })
+    await cluster.write(source, { older: 'backup', deletedBefore: undefined, newer: 'backup', deletedAfter: 'backup' })
+    await cluster.write(a, { newer: 'live', deletedAfter: undefined, other: 'live' })
+    const backup = await cluster.backUp(source)
+    expect(await cluster.restore(a, backup)).toMatchObject({ restored: 1, deleted: 1, quarantined: 0, skipped: 2 })
+    expect(await cluster.converge(a, b)).toEqual({ older: 'backup', newer: 'live', other: 'live' })
+    expect(await cluster.restore(b, backup)).toMatchObject({ ...NOTHING, skipped: 4 })
+  })
+
+  it('overwrites later changes under a prefix, and keeps expiry times and concurrent values', async () => {
+    const cluster = new Cluster()
+    const options = { conflicts: { 'p/cart': 'all' as const } }
+    const a = await cluster.start(undefined, options)
+    const b = await cluster.start(a, options)
+    await cluster.write(a, { 'p/changed': 'old', 'p/deleted': 'old', 'p/created': undefined, outside: 'old' })
+    const ttls = [a.store.set('p/long', 'old', { ttlMs: 600_000 }), a.store.set('p/short', 'old', { ttlMs: 15_000 })]
+    await cluster.net.settle(Promise.all([...ttls, a.store.set('p/cart', 'tea'), b.store.set('p/cart', 'milk')]))
+    await cluster.converge(a, b)
+    const before = { expiresAt: a.store.get('p/long')?.expiresAt, cart: a.store.get('p/cart')?.values }
+    const backup = await cluster.backUp(a)
+    await cluster.write(b, { 'p/changed': 'new', 'p/deleted': undefined, 'p/created': 'new', outside: 'new' })
+    await cluster.write(b, { 'p/long': 'new', 'p/cart': 'new' })
+    await cluster.converge(a, b)
+    const result = await cluster.restore(a, backup, { mode: 'overwrite', prefix: 'p/' })
+    expect(result).toMatchObject({ ...NOTHING, restored: 4, skipped: 2 })
+    const { 'p/cart': _, ...others } = await cluster.converge(a, b)
+    expect(others).toEqual({
+      'p/changed': 'old',
+      'p/deleted': 'old',
+      'p/created': 'new',
+      'p/long': 'old',
+      outside: 'new',
+    })
+    expect({ expiresAt: b.store.get('p/long')?.expiresAt, cart: b.store.get('p/cart')?.values }).toEqual(before)
+    expect(before.cart).toHaveLength(2)
+  })
+
+  it('quarantines what may have been deleted in the 40 days since the backup', async () => {
+    const cluster = new Cluster()
+    const a = await cluster.start()
+    const b = await cluster.start(a)
+    await cluster.write(a, { kept: 'old', deleted: 'old' })
+    const backup = await cluster.backUp(a)
+    await cluster.write(a, { deleted: undefined })
+    await cluster.passDays(40)
+    expect(await cluster.restore(b, backup)).toMatchObject({ ...NOTHING, quarantined: 1, skipped: 1 })
+    expect([await cluster.converge(a, b), contents(b.store.quarantine)]).toEqual([{ kept: 'old' }, { deleted: 'old' }])
+    await cluster.restore(b, backup, { mode: 'overwrite' })
+    expect([await cluster.converge(b, a), b.store.quarantine.size]).toEqual([{ kept: 'old', deleted: 'old' }, 0])
+  })
+
+  it.each([
+    [{}, { deleted: 'old' }],
+    [{ prefix: 'a' }, {}],
+  ])('adopts the deletion history only after a complete merge: %j', async (options, quarantined) => {
+    const cluster = new Cluster()
+    const source = await cluster.start()
+    await cluster.write(source, { a: 'old', b: 'old' })
+    await cluster.write(source, { deleted: 'old' })
+    const disk = source.disk.clone()
+    await cluster.write(source, { deleted: undefined })
+    await cluster.passDays(40)
+    const backup = await cluster.backUp(source)
+    await cluster.passDays(40)
+    const a = await cluster.start()
+    const b = await cluster.start(a)
+    await cluster.restore(a, backup, options)
+    const returned = await cluster.start(a, { disk })
+    await cluster.converge(a, returned)
+    expect(await cluster.converge(a, b)).toMatchObject({ a: 'old', b: 'old' })
+    expect(contents(returned.store.quarantine)).toEqual(quarantined)
+  })
+
+  it('rejects a backup in which any byte is changed or missing, and changes nothing', async () => {
+    const cluster = new Cluster()
+    const [source, a] = [await cluster.start(), await cluster.start()]
+    await cluster.write(source, { key: 'value' })
+    const backup = await cluster.backUp(source)
+    for (const [i, byte] of backup.entries()) {
+      await expect(cluster.restore(a, backup.subarray(0, i))).rejects.toEqual(withCode('ERR_CORRUPT', /truncated/))
+      const error = i < 15 ? withCode('ERR_BAD_OPTION', /not a hearsay backup/) : withCode('ERR_CORRUPT')
+      await expect(cluster.restore(a, backup.with(i, byte ^ 1))).rejects.toEqual(error)
+    }
+    await expect(cluster.restore(a, Uint8Array.of(...backup, 0))).rejects.toEqual(withCode('ERR_CORRUPT', /extra/))
+    await expect(cluster.net.settle(a.store.restore('/missing'))).rejects.toEqual(withCode('ERR_NO_SUCH_FILE'))
+    const header = new ByteWriter()
+    header.raw(Uint8Array.of(1, 0, 2))
+    const newer = Uint8Array.of(...backup.subarray(0, 15), 0, 0, 0, 11, ...withChecksum(header))
+    await expect(cluster.restore(a, newer)).rejects.toEqual(withCode('ERR_UNSUPPORTED', /format 2/))
+    expect(a.store.size).toBe(0)
+  })
+
+  it('reads chunks, and rejects them if they are reordered or change after the verification', async () => {
+    const cluster = new Cluster()
+    const [source, a] = [await cluster.start(), await cluster.start()]
+    await cluster.write(source, many(2500, 'value'))
+    const chunks: Uint8Array[] = []
+    await cluster.net.settle(source.store.backup((chunk) => chunks.push(chunk)))
+    await cluster.write(source, { later: 'value' })
+    const versions = [chunks, [await cluster.backUp(source)]]
+    const restore = (read: () => Uint8Array[]): Promise<unknown> => cluster.net.settle(a.store.restore(read))
+    await expect(restore(() => chunks.toSpliced(2, 1))).rejects.toEqual(withCode('ERR_CORRUPT', /damaged/))
+    await expect(restore(() => versions.shift() ?? [])).rejects.toEqual(withCode('ERR_CORRUPT', /has changed/))
+    expect(a.store.size).toBe(0)
+    expect(await restore(() => chunks)).toMatchObject({ restored: 2500 })
+  })
+
+  it('needs fromStore for the backup of another store', async () => {
+    const cluster = new Cluster()
+    const [source, a] = [await cluster.start(), await cluster.start(undefined, { name: 'copy' })]
+    await cluster.write(source, { key: 'value' })
+    const backup = await cluster.backUp(source)
+    await expect(cluster.restore(a, backup)).rejects.toEqual(withCode('ERR_BAD_OPTION', /from store "s", not "copy"/))
+    expect(await cluster.restore(a, backup, { fromStore: 's' })).toMatchObject({ restored: 1 })
+  })
+
+  it.each(['merge', 'overwrite'] as const)('checks the limits before it writes anything: %s', async (mode) => {
+    const cluster = new Cluster()
+    const source = await cluster.start()
+    await cluster.write(source, { ...many(1500, 'v'), last: 'four' })
+    const backup = await cluster.backUp(source)
+    for (const [options, code] of [
+      [{ maxKeys: 1500 }, 'ERR_STORE_FULL'],
+      [{ maxValueBytes: 3 }, 'ERR_TOO_LARGE'],
+    ] as const) {
+      const a = await cluster.start(undefined, options)
+      await expect(cluster.restore(a, backup, { mode })).rejects.toEqual(withCode(code))
+      expect(a.store.size).toBe(0)
+    }
+    const exact = await cluster.start(undefined, { maxKeys: 1501, maxValueBytes: 4 })
+    for (const _ of [1, 2]) await cluster.restore(exact, backup, { mode })
+    expect(exact.store.size).toBe(1501)
+  })
+
+  it('respects the partition policy', async () => {
+    const cluster = new Cluster()
+    const backup = await cluster.backUp(await cluster.start())
+    const node = await cluster.net.createNode({ name: 'alone', partition: { expected: 3 } })
+    const store = await node.store('s', { policy: 'read-only-minority' })
+    const restoring = cluster.net.settle(store.restore(() => [backup]))
+    await expect(restoring).rejects.toEqual(withCode('ERR_READ_ONLY_PARTITION'))
+  })
+
+  it('can be repeated after an abort, and fails if the disk is full', async () => {
+    const cluster = new Cluster()
+    const [source, a, full] = [await cluster.start(), await cluster.start(), await cluster.start()]
+    await cluster.write(source, many(2500, 'value'))
+    const backup = await cluster.backUp(source)
+    const abort = new AbortController()
+    const onProgress: RestoreOptions['onProgress'] = ({ phase }) => phase === 'restore' && abort.abort()
+    await expect(cluster.restore(a, backup, { signal: abort.signal, onProgress })).rejects.toEqual(
+      withCode('ERR_ABORTED'),
+    )
+    expect(await cluster.restore(a, backup)).toMatchObject({ restored: 1476, skipped: 1024 })
+    expect(a.store.digest).toBe(source.store.digest)
+    full.disk.fill()
+    await expect(cluster.restore(full, backup)).rejects.toEqual(withCode('ERR_FILE', /disk is full/))
+  })
+})
