@@ -18,6 +18,7 @@ tests:
       - { series: 'hearsay_propagation_duration_seconds_bucket{job="a",le="+Inf"}', values: '0+1x120' }
       - { series: 'hearsay_eventloop_lag_seconds{job="a",instance="1"}', values: '0.01x120' }
       - { series: 'hearsay_store_divergent_peers{job="a",instance="1",store="s"}', values: '1 0x120' }
+      - { series: 'hearsay_store_quarantined_keys{job="a",instance="1",store="s"}', values: '0x120' }
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 100m }
 
@@ -37,6 +38,7 @@ tests:
       - { series: 'hearsay_propagation_duration_seconds_bucket{job="a",le="+Inf"}', values: '0+1x120' }
       - { series: 'hearsay_eventloop_lag_seconds{job="a",instance="1"}', values: '0.5x120' }
       - { series: 'hearsay_store_divergent_peers{job="a",instance="1",store="s"}', values: '1x120' }
+      - { series: 'hearsay_store_quarantined_keys{job="a",instance="1",store="s"}', values: '3x120' }
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 4m }
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -51,3 +53,4 @@ tests:
           - { labels: '{alertname="HearsaySlowPropagation"}', value: 1 }
           - { labels: '{alertname="HearsayEventLoopLag"}', value: 1 }
           - { labels: '{alertname="HearsayStoreDiffers"}', value: 1 }
+          - { labels: '{alertname="HearsayStoreQuarantine"}', value: 1 }

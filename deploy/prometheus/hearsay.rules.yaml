@@ -73,3 +73,11 @@ groups:
         annotations:
           summary: 'Store {{ $labels.store }} on {{ $labels.instance }} has differed from its peers for 30 minutes'
           action: 'This is normal under a heavy write load. Otherwise run hearsay store diff NODE.'
+
+      - alert: HearsayStoreQuarantine
+        expr: hearsay_store_quarantined_keys > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Store {{ $labels.store }} on {{ $labels.instance }} has set aside {{ $value }} keys that may have been deleted'
+          action: 'List them with hearsay store quarantine --store {{ $labels.store }}, and add --restore or --discard.'

@@ -1,7 +1,8 @@
-import { join, resolve } from 'node:path'
+import { tmpdir } from 'node:os'
+import { resolve } from 'node:path'
 import { HearsayError, type HearsayNode, type OpenStoreOptions, type ReplicatedStore } from 'hearsay'
 import { createFolder, fileError } from 'hearsay/internal'
-import { encodeUtf8, sha256, toHex } from 'hearsay/internal/base'
+import { labelStoreFolder, listStoreFolders, storeFolder } from './store-folders.ts'
 
 /** Options for a store that the agent opens. The store is persistent if the agent has a `dataDir`. */
 export type AgentStoreOptions = Omit<OpenStoreOptions, 'durable' | 'signal'>
@@ -18,7 +19,7 @@ interface OpenedStore {
   readonly synced: Promise<void>
 }
 
-/** The stores of an agent: those in its configuration, and those opened on demand. */
+/** The stores of an agent: those in its configuration or its data directory, and those opened on demand. */
 export class AgentStores {
   readonly #node: HearsayNode
   readonly #dataDir: string | undefined
@@ -38,9 +39,23 @@ export class AgentStores {
     return only === undefined || others.length > 0 ? DEFAULT_STORE : only
   }
 
-  /** Opens the configured stores. @throws {HearsayError} The errors of `node.store()`. */
-  async openConfigured(): Promise<void> {
-    await Promise.all([...this.#settings.keys()].map((name) => this.#open(name)))
+  /** The folder for the temporary copy of an uploaded backup. */
+  get uploadFolder(): string {
+    return this.#dataDir ?? tmpdir()
+  }
+
+  /**
+   * Opens the configured stores, and those in the data directory, which would otherwise fall behind unnoticed.
+   * @throws {HearsayError} The errors of `node.store()`.
+   */
+  async openAtStartup(): Promise<void> {
+    const saved = this.#dataDir === undefined ? [] : await listStoreFolders(this.#dataDir)
+    await Promise.all([...new Set([...this.#settings.keys(), ...saved])].map((name) => this.#open(name)))
+  }
+
+  /** Returns whether a store has been opened. */
+  has(name: string): boolean {
+    return this.#opened.has(name)
   }
 
   /** Returns a store, opening it if necessary, after waiting briefly for its first sync. @throws {HearsayError} */
@@ -48,24 +63,34 @@ export class AgentStores {
     const existing = this.#opened.get(name)
     const isClosed = (await existing)?.store.isClosed === true
     if (isClosed && this.#opened.get(name) === existing) this.#opened.delete(name)
+    if (!this.#opened.has(name) && this.#opened.size >= MAX_STORES)
+      throw new HearsayError(
+        'ERR_STORE_FULL',
+        `cannot open store "${name}": the limit of ${MAX_STORES} open stores has been reached`,
+      )
     const { store, synced } = await (this.#opened.get(name) ?? this.#open(name))
     await synced
     return store
   }
 
   #open(name: string): Promise<OpenedStore> {
-    if (this.#opened.size >= MAX_STORES)
-      throw new HearsayError(
-        'ERR_STORE_FULL',
-        `cannot open store "${name}": the limit of ${MAX_STORES} open stores has been reached`,
-      )
-    const durable = this.#dataDir === undefined ? {} : { durable: join(this.#dataDir, directoryName(name)) }
-    const opening = this.#node
-      .store(name, { ...this.#settings.get(name), ...durable })
-      .then((store) => ({ store, synced: waitForFirstSync(store) }))
+    const opening = this.#openStore(name).then((store) => ({ store, synced: waitForFirstSync(store) }))
     this.#opened.set(name, opening)
     opening.catch(() => this.#opened.delete(name))
     return opening
+  }
+
+  async #openStore(name: string): Promise<ReplicatedStore> {
+    const dataDir = this.#dataDir
+    const durable = dataDir === undefined ? undefined : storeFolder(dataDir, name)
+    const store = await this.#node.store(name, { ...this.#settings.get(name), durable })
+    try {
+      if (dataDir !== undefined) await labelStoreFolder(dataDir, name)
+    } catch (error) {
+      await store.close()
+      throw error
+    }
+    return store
   }
 }
 
@@ -78,9 +103,4 @@ export async function createDataDir(path: string): Promise<void> {
   await createFolder(resolve(path)).catch((error: unknown) => {
     throw fileError(error, path)
   })
-}
-
-/** Returns a store's directory name: the store name if it is safe on every file system, otherwise its hash. */
-function directoryName(store: string): string {
-  return /^[a-z0-9_-][a-z0-9._-]{0,99}$/.test(store) ? store : `~${toHex(sha256(encodeUtf8(store)))}`
 }

@@ -90,7 +90,7 @@ export class Agent implements AsyncDisposable {
   /** @internal */
   async start(): Promise<void> {
     this.#handlers.start()
-    await this.#stores.openConfigured()
+    await this.#stores.openAtStartup()
     await this.#servers.listen()
   }
 

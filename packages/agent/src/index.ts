@@ -63,6 +63,8 @@ export type {
   KeyDifferenceLine,
   EntryResponse,
   EntryLine,
+  QuarantineResponse,
+  RestoreLine,
   StoreLine,
   StoresResponse,
   WriteResponse,

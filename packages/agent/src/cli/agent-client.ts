@@ -20,7 +20,9 @@ import type {
   MembersResponse,
   ProbesResponse,
   PublishResponse,
+  QuarantineResponse,
   RemoveResponse,
+  RestoreLine,
   QueryResponseLine,
   SilencesResponse,
   RotationLine,
@@ -46,6 +48,7 @@ import {
   notAnAgent,
   parseObject,
   type RequestOptions,
+  type Upload,
 } from './agent-connection.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 import { jsonLines } from './json-lines.ts'
@@ -207,12 +210,12 @@ export class AgentClient {
     return this.#request('GET', withQuery('store', { ...key }))
   }
 
-  setKey(key: StoredKey, value: Uint8Array, ttlMs: number | undefined): Promise<WriteResponse> {
-    return this.#request('PUT', 'store', { ...key, payloadBase64: base64(value), ttlMs })
+  setKey(key: StoredKey, value: Uint8Array, ttlMs: number | undefined, replicas?: number): Promise<WriteResponse> {
+    return this.#request('PUT', 'store', { ...key, payloadBase64: base64(value), ttlMs, replicas })
   }
 
-  deleteKey(key: StoredKey): Promise<WriteResponse> {
-    return this.#request('DELETE', withQuery('store', { ...key }))
+  deleteKey(key: StoredKey, replicas?: number): Promise<WriteResponse> {
+    return this.#request('DELETE', withQuery('store', { ...key, replicas: replicas?.toString() }))
   }
 
   /** Compares the agent's replica of a store with another member's. */
@@ -231,6 +234,32 @@ export class AgentClient {
   /** Yields changes under a prefix until the signal aborts or the agent stops. */
   watchStore(query: StorePrefix & { readonly since?: string }, signal?: AbortSignal): AsyncGenerator<ChangeLine> {
     return this.#stream(withQuery('store/watch', { ...query }), { signal })
+  }
+
+  /** Yields the chunks of a backup. */
+  async *backUpStore(query: Pick<StoredKey, 'store'>, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    const response = await this.#send('GET', withQuery('store/backup', { ...query }), undefined, signal)
+    try {
+      yield* response as AsyncIterable<Uint8Array>
+    } catch (cause) {
+      if (signal.aborted) throw signal.reason
+      const advice = 'check "hearsay status" for a corrupt record'
+      throw new CliError(EXIT.failed, `the agent on ${this.address} did not finish the backup: ${advice}`, { cause })
+    }
+  }
+
+  /** Sends a backup, and yields the progress and the result of restoring it. */
+  restoreStore(query: Query, backup: Upload): AsyncGenerator<RestoreLine> {
+    return this.#stream(withQuery('store/restore', query), { method: 'POST', body: backup })
+  }
+
+  /** Yields the quarantined entries under a prefix. */
+  quarantinedEntries(query: StorePrefix): AsyncGenerator<EntryLine> {
+    return this.#stream(withQuery('store/quarantine', { ...query }))
+  }
+
+  releaseQuarantined(action: 'restore' | 'discard', query: StorePrefix): Promise<QuarantineResponse> {
+    return this.#request('POST', `store/quarantine/${action}`, query)
   }
 
   /** Returns the log level, after setting it if `level` is given. */
@@ -365,6 +394,8 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   ERR_BAD_KEY: EXIT.usage,
   ERR_KEY_IN_USE: EXIT.refused,
   ERR_NO_SUCH_KEY: EXIT.notFound,
+  ERR_NO_SUCH_STORE: EXIT.notFound,
+  ERR_TIMEOUT: EXIT.timeout,
   ERR_NO_SUCH_MEMBER: EXIT.notFound,
   ERR_MEMBER_ALIVE: EXIT.refused,
   ERR_NO_COORDINATE: EXIT.notFound,

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { Agent, type IncomingMessage, request } from 'node:http'
 import { connect, type NetConnectOpts, type Socket } from 'node:net'
+import { pipeline } from 'node:stream/promises'
 import { errorMessage } from 'hearsay/internal/base'
 import { readTokenFile } from '../access/token-files.ts'
 import { isOneOf, randomToken, tokenProof } from '../access/tokens.ts'
@@ -16,7 +17,18 @@ export interface ClientAccess {
   readonly verify: boolean
 }
 
-/** The method, JSON body and abort signal of a request. */
+/** A binary request body. */
+export class Upload {
+  readonly bytes: number
+  readonly chunks: AsyncIterable<Uint8Array>
+
+  constructor(bytes: number, chunks: AsyncIterable<Uint8Array>) {
+    this.bytes = bytes
+    this.chunks = chunks
+  }
+}
+
+/** The method, body and abort signal of a request. The body is sent as JSON, unless it is an {@link Upload}. */
 export interface RequestOptions {
   readonly method?: string
   readonly body?: unknown
@@ -104,12 +116,17 @@ export class AgentConnection {
 
   #request(path: string, { method, body, signal }: RequestOptions, headers: object): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
-      const json = body === undefined ? undefined : JSON.stringify(body)
-      const type = json === undefined ? {} : { 'content-type': 'application/json' }
-      const options = { method, signal, headers: { ...headers, ...type }, agent: this.#pool }
-      request(`http://${this.#address}/v1/hearsay/${path}`, options, resolve).on('error', reject).end(json)
+      const options = { method, signal, headers: { ...headers, ...bodyHeaders(body) }, agent: this.#pool }
+      const outgoing = request(`http://${this.#address}/v1/hearsay/${path}`, options, resolve).on('error', reject)
+      if (body instanceof Upload) pipeline(body.chunks, outgoing).catch(reject)
+      else outgoing.end(body === undefined ? undefined : JSON.stringify(body))
     })
   }
+}
+
+function bodyHeaders(body: unknown): object {
+  if (body instanceof Upload) return { 'content-type': 'application/octet-stream', 'content-length': body.bytes }
+  return body === undefined ? {} : { 'content-type': 'application/json' }
 }
 
 /** Returns the error for a server that does not speak the agent's API. */

@@ -1,4 +1,4 @@
-import type { Member } from 'hearsay'
+import type { Finding, Member } from 'hearsay'
 import { formatDurationUnits } from 'hearsay/internal/base'
 import type { Findings } from './findings.ts'
 import type { SurveyedMember } from './survey.ts'
@@ -209,8 +209,11 @@ function checkSeeds({ seeds }: Findings): CheckOutcome {
   return warning(`no member at ${list(absent)}`, 'Start that seed, or remove it from the "join" setting')
 }
 
-function checkStores({ stores, now }: Findings): CheckOutcome {
+function checkStores({ stores, reported, now }: Findings): CheckOutcome {
   if (stores.length === 0) return ok('none open on this node')
+  const findings = reported.filter(isAboutStore)
+  if (findings.length > 0)
+    return warningFor(findings.map((one) => ({ ...one, message: `${one.code}: ${one.message}` })))
   const old = stores.flatMap(({ name, divergent }) =>
     divergent
       .filter(({ since }) => now - since > OLD_DIFFERENCE_MS)
@@ -221,7 +224,15 @@ function checkStores({ stores, now }: Findings): CheckOutcome {
 }
 
 function checkTraffic({ reported }: Findings): CheckOutcome {
-  if (reported.length === 0) return ok('no protocol mismatches or persistent drops')
+  const findings = reported.filter((finding) => !isAboutStore(finding))
+  return findings.length === 0 ? ok('no protocol mismatches or persistent drops') : warningFor(findings)
+}
+
+function isAboutStore({ code }: Finding): boolean {
+  return code.startsWith('ERR_STORE_')
+}
+
+function warningFor(reported: readonly Finding[]): CheckOutcome {
   const advice = [...new Set(reported.map((finding) => finding.advice))].join('; ')
   return warning(reported.map(({ message }) => message).join('; '), advice.charAt(0).toUpperCase() + advice.slice(1))
 }

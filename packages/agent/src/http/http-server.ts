@@ -4,11 +4,13 @@ import { type ConnectionError, fastify, type FastifyInstance, type FastifyReply 
 import { formatHostPort, nearest } from 'hearsay/internal/base'
 import type { ListenSetting } from '../default-address.ts'
 import { checkListenAddress, listenError } from '../listen-address.ts'
+import { setRequestDeadline } from './request-deadline.ts'
 import { type ErrorResponse, SCHEMA } from './responses.ts'
 
 const BODY_LIMIT_BYTES = 131_072
-/** The time allowed for receiving a complete request. */
+/** The time allowed for receiving the headers of a request, and for its body. */
 const REQUEST_TIMEOUT_MS = 30_000
+const TIMED_OUT = { code: 'ERR_HTTP_REQUEST_TIMEOUT', message: 'Request timeout' }
 
 /** One HTTP listener of an agent. */
 export class HttpServer {
@@ -22,18 +24,22 @@ export class HttpServer {
     this.#setting = setting
     this.#http = fastify({
       bodyLimit: BODY_LIMIT_BYTES,
-      requestTimeout: REQUEST_TIMEOUT_MS,
       forceCloseConnections: true,
       return503OnClosing: false, // the hook below responds with the documented error body instead
       frameworkErrors: (error, _request, reply) => void sendError(reply, error),
       clientErrorHandler: sendConnectionError,
     })
+    this.#http.server.headersTimeout = REQUEST_TIMEOUT_MS
     const routes: Route[] = []
     this.#http.addHook('onRoute', ({ method, url }) => {
       if (method !== 'HEAD') routes.push({ method: String(method), url })
     })
     // This hook runs first, so an unknown path gives 404 before a token is checked or a body is read.
     this.#http.addHook('onRequest', (request, reply, done) => {
+      const { socket } = request.raw
+      setRequestDeadline(request.raw, REQUEST_TIMEOUT_MS, () =>
+        reply.sent ? socket.destroy() : sendConnectionError(TIMED_OUT, socket),
+      )
       if (this.#isClosing) void reply.code(503).send(errorBody('ERR_CLOSED', 'the agent is shutting down'))
       else if (request.is404) void reply.code(404).send(errorBody('ERR_NO_ROUTE', noRouteMessage(request, routes)))
       else done()
@@ -107,13 +113,15 @@ const STATUS_CODES: Readonly<Record<string, number>> = {
   ERR_CLOSED: 503,
   ERR_CORRUPT: 503,
   ERR_UNAVAILABLE: 504,
+  ERR_TIMEOUT: 504,
   ERR_DISK_FULL: 507,
   ERR_STORE_FULL: 507,
 }
 
 /** Additions to Fastify's error messages, by error code. */
 const FASTIFY_ADVICE: Readonly<Record<string, string>> = {
-  FST_ERR_CTP_INVALID_MEDIA_TYPE: '; send JSON, with "content-type: application/json"',
+  FST_ERR_CTP_INVALID_MEDIA_TYPE:
+    '; send JSON, with "content-type: application/json", or a backup as "application/octet-stream"',
   FST_ERR_CTP_INVALID_JSON_BODY: '; check the syntax, and do not use the reserved key "__proto__"',
 }
 
@@ -144,7 +152,7 @@ function sendError(reply: FastifyReply, error: RouteError): FastifyReply {
 }
 
 /** Responds to a request that timed out or is not valid HTTP, and closes the connection. */
-function sendConnectionError(error: ConnectionError, socket: Socket): void {
+function sendConnectionError(error: Pick<ConnectionError, 'code' | 'message'>, socket: Socket): void {
   if (socket.writable && error.code !== 'ECONNRESET') {
     const status = CONNECTION_STATUS_CODES[error.code] ?? 400
     const body = JSON.stringify(errorBody('ERR_BAD_REQUEST', error.message))

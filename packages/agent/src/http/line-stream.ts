@@ -32,3 +32,14 @@ export class LineStream {
     this.#raw.end()
   }
 }
+
+/** Streams lines until they end or the connection closes. Each is produced when the previous one has been sent. */
+export async function sendLines(source: Iterable<object>, reply: FastifyReply): Promise<FastifyReply> {
+  const lines = new LineStream(reply)
+  for (const line of source) {
+    if (lines.closed.aborted) break
+    await lines.write(line)
+  }
+  lines.end()
+  return reply
+}

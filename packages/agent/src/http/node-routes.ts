@@ -24,6 +24,7 @@ import {
 } from './responses.ts'
 import { addQueryRoutes } from './query-routes.ts'
 import type { StatusResponse } from './status-response.ts'
+import { addStoreRecoveryRoutes } from './store-recovery-routes.ts'
 import { addStoreRoutes } from './store-routes.ts'
 import { addTopicRoutes } from './topic-routes.ts'
 import { validate } from './validate.ts'
@@ -74,6 +75,7 @@ export function addNodeRoutes(http: FastifyInstance, agent: RouteTarget): void {
   addKeyRoutes(http, agent.node)
   addCoordinateRoutes(http, agent.node)
   addStoreRoutes(http, agent.node, agent.stores)
+  addStoreRecoveryRoutes(http, agent.node, agent.stores)
   addAlertmanagerRoutes(http, agent.node)
   addControlRoutes(http, agent)
 }

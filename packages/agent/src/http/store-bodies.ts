@@ -1,3 +1,4 @@
+import type { RestoreOptions } from 'hearsay'
 import * as v from 'valibot'
 import { hasAtMostOnePayload, BOTH_PAYLOADS_MESSAGE, payloadFields, type PayloadBody } from './bodies.ts'
 
@@ -14,10 +15,40 @@ interface StoreSelector {
   readonly store?: string | undefined
 }
 
-/** `GET store`, `DELETE store`. */
+/** How many replicas a write waits for, and for how long. */
+interface WriteAck {
+  readonly replicas?: number | undefined
+  readonly timeoutMs?: number | undefined
+}
+
+const numberText = v.optional(v.pipe(v.string(), v.toNumber()))
+
+/** `DELETE store`. */
+export const deleteQuery: v.GenericSchema<unknown, StoreSelector & WriteAck & { key: string }> = v.strictObject({
+  store,
+  key: text,
+  replicas: numberText,
+  timeoutMs: numberText,
+})
+
+/** `GET store/backup`. */
+export const backupQuery: v.GenericSchema<unknown, StoreSelector> = v.strictObject({ store })
+
+/** `POST store/restore`. */
+export const restoreQuery: v.GenericSchema<
+  unknown,
+  StoreSelector & Pick<RestoreOptions, 'mode' | 'prefix' | 'fromStore'>
+> = v.strictObject({
+  store,
+  mode: v.optional(v.picklist(['merge', 'overwrite'])),
+  prefix: v.optional(text),
+  fromStore: store,
+})
+
+/** `GET store`. */
 export const keyQuery: v.GenericSchema<unknown, StoreSelector & { key: string }> = v.strictObject({ store, key: text })
 
-/** `GET store/entries`. */
+/** `GET store/entries`, and the quarantine routes. */
 export const entriesQuery: v.GenericSchema<unknown, StoreSelector & { prefix: string }> = v.strictObject({
   store,
   prefix: v.optional(text, ''),
@@ -36,9 +67,16 @@ export const watchQuery: v.GenericSchema<unknown, StoreSelector & { prefix: stri
 /** `PUT store`. */
 export const setBody: v.GenericSchema<
   unknown,
-  StoreSelector & PayloadBody & { key: string; ttlMs?: number | undefined }
+  StoreSelector & PayloadBody & WriteAck & { key: string; ttlMs?: number | undefined }
 > = v.pipe(
-  v.strictObject({ store, key: text, ttlMs: v.optional(v.number()), ...payloadFields(MAX_VALUE_TEXT) }),
+  v.strictObject({
+    store,
+    key: text,
+    ttlMs: v.optional(v.number()),
+    replicas: v.optional(v.number()),
+    timeoutMs: v.optional(v.number()),
+    ...payloadFields(MAX_VALUE_TEXT),
+  }),
   v.check((body) => hasAtMostOnePayload(body), BOTH_PAYLOADS_MESSAGE),
 )
 

@@ -2,6 +2,7 @@ import type {
   ComparisonInfo,
   KeyDifference,
   LastWrite,
+  RestoreResult,
   StoredChange,
   StoredEntry,
   StoreDifference,
@@ -64,6 +65,20 @@ export interface KeyDifferenceLine extends Pick<KeyDifference, 'key'> {
   readonly remote: LastWrite | null
 }
 
+/** One line of `POST store/restore`. The last one is `done` or `error`. */
+export type RestoreLine =
+  | { readonly type: 'progress'; readonly records: number; readonly totalRecords: number }
+  | ({ readonly type: 'done' } & RestoreResult)
+  | { readonly type: 'error'; readonly code: string; readonly message: string }
+
+/** `POST store/quarantine/restore` and `POST store/quarantine/discard`. */
+export interface QuarantineResponse extends Versioned {
+  /** The number of keys that were restored or discarded. */
+  readonly keys: number
+  /** The number of keys that are still in the quarantine. */
+  readonly remaining: number
+}
+
 /** Converts a store's state to JSON form. */
 export function toStoreLine(info: StoreInfo): StoreLine {
   return { ...info, comparison: info.comparison ?? null }
@@ -72,6 +87,11 @@ export function toStoreLine(info: StoreInfo): StoreLine {
 /** Converts a store entry to JSON form. */
 export function toEntryLine(key: string, { value, values, writtenAt, syncedAt }: StoredEntry): EntryLine {
   return { key, ...payloadLine(value), writtenAt, others: values.slice(1).map(payloadLine), syncedAt: syncedAt ?? null }
+}
+
+/** Converts store entries to JSON form as they are read. */
+export function* toEntryLines(entries: Iterable<readonly [string, StoredEntry]>): Generator<EntryLine> {
+  for (const [key, entry] of entries) yield toEntryLine(key, entry)
 }
 
 /** Converts a store change to JSON form. */

@@ -1,11 +1,19 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import type { HearsayNode, ReplicatedStore, StoredWrite } from 'hearsay'
+import type { HearsayNode, ReplicatedStore, StoredWrite, WriteAckOptions } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
 import { decodePayload } from './bodies.ts'
-import { LineStream } from './line-stream.ts'
+import { LineStream, sendLines } from './line-stream.ts'
 import { RequestError } from './request-error.ts'
 import { SCHEMA } from './responses.ts'
-import { compareBody, entriesQuery, keyQuery, setBody, VALUE_BODY_BYTES, watchQuery } from './store-bodies.ts'
+import {
+  compareBody,
+  deleteQuery,
+  entriesQuery,
+  keyQuery,
+  setBody,
+  VALUE_BODY_BYTES,
+  watchQuery,
+} from './store-bodies.ts'
 import {
   type DifferenceResponse,
   type EntryResponse,
@@ -14,6 +22,7 @@ import {
   toDifferenceResponse,
   toStoreLine,
   toEntryLine,
+  toEntryLines,
   type WriteResponse,
 } from './store-responses.ts'
 import { validate } from './validate.ts'
@@ -31,7 +40,7 @@ export function addStoreRoutes(http: FastifyInstance, node: HearsayNode, stores:
   addKeyRoutes(http, stores)
   http.get('/v1/hearsay/store/entries', (request, reply) => {
     const { store, prefix } = validate(entriesQuery, request.query)
-    return stores.get(store).then((open) => sendEntries(open, prefix, reply))
+    return stores.get(store).then((open) => sendLines(toEntryLines(open.entries(prefix)), reply))
   })
   http.get('/v1/hearsay/store/watch', (request, reply) => {
     const { store, prefix, since } = validate(watchQuery, request.query)
@@ -58,13 +67,13 @@ function addKeyRoutes(http: FastifyInstance, stores: AgentStores): void {
     return stores.get(store).then((open) => read(open, key))
   })
   http.put('/v1/hearsay/store', { bodyLimit: VALUE_BODY_BYTES }, (request): Promise<WriteResponse> => {
-    const { store, key, ttlMs, ...payload } = validate(setBody, request.body)
+    const { store, key, ttlMs, replicas, timeoutMs, ...payload } = validate(setBody, request.body)
     const write = { key, value: decodePayload(payload), ...(ttlMs === undefined ? {} : { ttlMs }) }
-    return stores.get(store).then((open) => applyWrite(open, write))
+    return stores.get(store).then((open) => applyWrite(open, write, { replicas, timeoutMs }))
   })
   http.delete('/v1/hearsay/store', (request): Promise<WriteResponse> => {
-    const { store, key } = validate(keyQuery, request.query)
-    return stores.get(store).then((open) => applyWrite(open, { key, value: undefined }))
+    const { store, key, ...ack } = validate(deleteQuery, request.query)
+    return stores.get(store).then((open) => applyWrite(open, { key, value: undefined }, ack))
   })
 }
 
@@ -74,20 +83,9 @@ function read(store: ReplicatedStore, key: string): EntryResponse {
   throw new RequestError(404, 'ERR_NO_SUCH_KEY', `key "${key}" not found in store "${store.name}"`)
 }
 
-async function applyWrite(store: ReplicatedStore, write: StoredWrite): Promise<WriteResponse> {
-  await store.batch([write])
+async function applyWrite(store: ReplicatedStore, write: StoredWrite, ack: WriteAckOptions): Promise<WriteResponse> {
+  await store.batch([write], ack)
   return { schema: SCHEMA, version: store.version }
-}
-
-/** Streams the entries under a prefix. Each is read when it is sent, so the result is not a snapshot. */
-async function sendEntries(store: ReplicatedStore, prefix: string, reply: FastifyReply): Promise<FastifyReply> {
-  const lines = new LineStream(reply)
-  for (const [key, entry] of store.entries(prefix)) {
-    if (lines.closed.aborted) break
-    await lines.write(toEntryLine(key, entry))
-  }
-  lines.end()
-  return reply
 }
 
 async function sendChanges(

@@ -101,6 +101,15 @@ export const FAMILIES: readonly MetricFamily[] = [
   gauge('store_keys', 'Keys that have a value, by store.', ({ stores }) =>
     stores.map(({ name, size }) => [{ store: name }, size]),
   ),
+  gauge('store_tombstones', 'Deleted or expired keys that are still remembered, by store.', ({ stores }) =>
+    stores.map(({ name, tombstones }) => [{ store: name }, tombstones]),
+  ),
+  gauge('store_quarantined_keys', 'Keys set aside because they may have been deleted, by store.', ({ stores }) =>
+    stores.map(({ name, quarantined }) => [{ store: name }, quarantined]),
+  ),
+  counter('store_cross_region_records_total', 'Records received from other regions, by store.', ({ stores }) =>
+    stores.map(({ name, crossRegionRecords }) => [{ store: name }, crossRegionRecords]),
+  ),
   gauge('store_divergent_peers', 'Peers whose replica differed at the last comparison, by store.', ({ stores }) =>
     stores.map(({ name, divergent }) => [{ store: name }, divergent.length]),
   ),

@@ -67,12 +67,17 @@ function describeWarning({ at, code, message, peer }: StatusResponse['warnings']
   return `${timeOfDay(at)} ${code}: ${message}${from}`
 }
 
-function storeRows({ name, size, mayWrite, digest, peers, comparison, divergent }: StoreLine): string[][] {
+function storeRows(store: StoreLine): string[][] {
+  const { name, size, tombstones, quarantined, crossRegionRecords, mayWrite, digest, peers, comparison, divergent } =
+    store
   const summary = [
     `${size} keys`,
+    ...(tombstones > 0 ? [`${tombstones} tombstones`] : []),
+    ...(quarantined > 0 ? [`${quarantined} quarantined`] : []),
     ...(mayWrite ? [] : ['read-only']),
     `digest ${digest.slice(0, DIGEST_DIGITS)}`,
     `peers: ${peers.length}`,
+    ...(crossRegionRecords > 0 ? [`${crossRegionRecords} records from other regions`] : []),
     describeComparison(comparison),
   ]
   const differences = divergent.map(

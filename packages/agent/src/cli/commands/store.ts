@@ -1,15 +1,18 @@
 import { Command } from 'commander'
 import { examples } from '../help.ts'
+import { backupCommand } from '../store/backup.ts'
 import { diffCommand } from '../store/diff.ts'
 import { getCommand } from '../store/get.ts'
 import { listCommand } from '../store/list.ts'
+import { quarantineCommand } from '../store/quarantine.ts'
 import { repairCommand } from '../store/repair.ts'
+import { restoreCommand } from '../store/restore.ts'
 import { watchCommand } from '../store/watch.ts'
 import { deleteCommand, setCommand } from '../store/write.ts'
 
 /** `hearsay store`. */
 export function storeCommand(): Command {
-  const command = new Command('store').description('read, write and compare replicated key-value stores')
+  const command = new Command('store').description('read, write, compare and back up replicated key-value stores')
   const subcommands = [
     getCommand(),
     setCommand(),
@@ -18,6 +21,9 @@ export function storeCommand(): Command {
     watchCommand(),
     diffCommand(),
     repairCommand(),
+    backupCommand(),
+    restoreCommand(),
+    quarantineCommand(),
   ]
   for (const subcommand of subcommands) command.addCommand(subcommand)
   return examples(command, [

@@ -1,5 +1,6 @@
 import { Command } from 'commander'
 import { escapeForTerminal } from 'hearsay/internal/base'
+import type { EntryLine } from '../../index.ts'
 import { createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
 import { addStoreOptions, storeParameter, type StoreCommandOptions } from './store-options.ts'
@@ -19,10 +20,17 @@ export function listCommand(): Command {
   return examples(addStoreOptions(command), ['hearsay store ls stock/', 'hearsay store ls --keys | wc -l'])
 }
 
+function run(prefix: string, options: ListOptions): Promise<void> {
+  return printEntries(createContext(options).client.storeEntries({ ...storeParameter(options), prefix }), options)
+}
+
 /** Prints entries as they arrive, because a store may have millions. */
-async function run(prefix: string, { keys, ...options }: ListOptions): Promise<void> {
-  const { client, output } = createContext(options)
-  for await (const entry of client.storeEntries({ ...storeParameter(options), prefix })) {
+export async function printEntries(
+  entries: AsyncIterable<EntryLine>,
+  { keys, ...options }: ListOptions,
+): Promise<void> {
+  const { output } = createContext(options)
+  for await (const entry of entries) {
     const cells = [entry.key, ...(keys === true ? [] : [dateAndTime(entry.writtenAt), valueCell(entry)])]
     if (output.mode === 'json') output.json(keys === true ? { key: entry.key } : entry)
     else output.line(cells.map(escapeForTerminal).join(output.mode === 'tsv' ? '\t' : '  '))

@@ -78,7 +78,7 @@ describe('hearsay store get, set and del', () => {
   it('exit with the code of a rejected write', async () => {
     expect(await runStore(a, 'set', 'x', 'long', '--store', 'tiny')).toMatchObject({
       code: 1,
-      stderr: 'hearsay: x: the value has 4 bytes, but at most 3 are allowed\n',
+      stderr: 'hearsay: x: the value has 4 bytes, but at most 3 are allowed (maxValueBytes)\n',
     })
     expect(await runStore(a, 'set', '', '1')).toMatchObject({
       code: 2,

@@ -2,11 +2,15 @@ import { Command } from 'commander'
 import type { WriteResponse } from '../../index.ts'
 import { createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
-import { timerMs, durationHelp, durationIn } from '../numbers.ts'
+import { countUpTo, timerMs, durationHelp, durationIn } from '../numbers.ts'
 import { readValue } from '../read-payload.ts'
 import { addStoreOptions, storeParameter, type StoreCommandOptions } from './store-options.ts'
 
-interface SetOptions extends StoreCommandOptions {
+interface WriteOptions extends StoreCommandOptions {
+  readonly replicas?: number
+}
+
+interface SetOptions extends WriteOptions {
   readonly ttl?: number
 }
 
@@ -18,7 +22,7 @@ export function setCommand(): Command {
     .argument('<VALUE>', 'the value; "-" reads standard input, "@FILE" reads a file')
     .option('--ttl <DURATION>', durationHelp('time after which the value expires'), durationIn('s'))
     .action(set)
-  return examples(addStoreOptions(command), [
+  return examples(addWriteOptions(command), [
     'hearsay store set stock/apples 12',
     'hearsay store set config @config.json',
     'hearsay store set lock/backup web-1 --ttl 10m',
@@ -31,17 +35,28 @@ export function deleteCommand(): Command {
     .description('delete a key; succeeds even if the key does not exist')
     .argument('<KEY>', 'the key to delete')
     .action(remove)
-  return examples(addStoreOptions(command), ['hearsay store del stock/apples'])
+  return examples(addWriteOptions(command), ['hearsay store del stock/apples'])
+}
+
+function addWriteOptions(command: Command): Command {
+  const description = 'wait up to 30s until N nodes, including the agent, have the write'
+  return addStoreOptions(command.option('--replicas <N>', description, countUpTo(1000)))
 }
 
 async function set(key: string, value: string, { ttl, ...options }: SetOptions): Promise<void> {
   const { client } = createContext(options)
   const ttlMs = ttl === undefined ? undefined : timerMs(ttl)
-  printResult(options, await client.setKey({ ...storeParameter(options), key }, await readValue(value), ttlMs))
+  printResult(
+    options,
+    await client.setKey({ ...storeParameter(options), key }, await readValue(value), ttlMs, options.replicas),
+  )
 }
 
-async function remove(key: string, options: StoreCommandOptions): Promise<void> {
-  printResult(options, await createContext(options).client.deleteKey({ ...storeParameter(options), key }))
+async function remove(key: string, options: WriteOptions): Promise<void> {
+  printResult(
+    options,
+    await createContext(options).client.deleteKey({ ...storeParameter(options), key }, options.replicas),
+  )
 }
 
 /** Writes print nothing unless JSON is requested. */

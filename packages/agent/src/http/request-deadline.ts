@@ -1,0 +1,15 @@
+import type { IncomingMessage } from 'node:http'
+
+const timers = new WeakMap<IncomingMessage, NodeJS.Timeout>()
+
+/** Calls `onTimeout` unless the whole request arrives in time. Node's `requestTimeout` could not be extended. */
+export function setRequestDeadline(request: IncomingMessage, timeoutMs: number, onTimeout: () => void): void {
+  const timer = setTimeout(() => request.complete || onTimeout(), timeoutMs).unref()
+  timers.set(request, timer)
+  request.once('close', () => clearTimeout(timer))
+}
+
+/** Restarts a request's deadline, for an authenticated upload that is making progress. */
+export function extendRequestDeadline(request: IncomingMessage): void {
+  timers.get(request)?.refresh()
+}

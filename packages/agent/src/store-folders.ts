@@ -1,0 +1,48 @@
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { HearsayError } from 'hearsay'
+import { fileError, NODE_FILES, writeFileAtomically } from 'hearsay/internal'
+import { encodeUtf8, sha256, toHex } from 'hearsay/internal/base'
+
+/** The store names that are safe as folder names on every file system. */
+const SAFE_NAME = /^[a-z0-9_-][a-z0-9._-]{0,99}$/
+const HASHED_NAME = /^~[0-9a-f]{64}$/
+const DATABASE_FILE = 'records.mdb'
+/** Holds the store's name in a folder that is named after its hash. */
+const NAME_FILE = 'name'
+
+/** Returns a store's folder, which has the store's name if that is safe, and otherwise its hash. */
+export function storeFolder(dataDir: string, store: string): string {
+  return join(dataDir, SAFE_NAME.test(store) ? store : `~${toHex(sha256(encodeUtf8(store)))}`)
+}
+
+/** Records the name of a store in its existing folder, unless the folder has that name. @throws {HearsayError} */
+export async function labelStoreFolder(dataDir: string, store: string): Promise<void> {
+  const path = join(storeFolder(dataDir, store), NAME_FILE)
+  if (SAFE_NAME.test(store) || (await NODE_FILES.stat(path)) !== undefined) return
+  await writeFileAtomically(NODE_FILES, path, Date.now(), (write) => write(encodeUtf8(store)))
+}
+
+/** Returns the names of the stores in a data directory. @throws {HearsayError} `ERR_FILE` */
+export async function listStoreFolders(dataDir: string): Promise<string[]> {
+  const names: string[] = []
+  try {
+    for (const entry of await readdir(dataDir, { withFileTypes: true })) {
+      if (entry.isFile()) continue
+      const folder = join(dataDir, entry.name)
+      const has = async (file: string): Promise<boolean> => (await NODE_FILES.stat(join(folder, file))) !== undefined
+      if (SAFE_NAME.test(entry.name) && (await has(DATABASE_FILE))) names.push(entry.name)
+      else if (HASHED_NAME.test(entry.name) && (await has(NAME_FILE))) names.push(await readName(dataDir, folder))
+    }
+  } catch (error) {
+    throw fileError(error, dataDir)
+  }
+  return names
+}
+
+async function readName(dataDir: string, folder: string): Promise<string> {
+  const path = join(folder, NAME_FILE)
+  const name = await readFile(path, 'utf8')
+  if (storeFolder(dataDir, name) === folder) return name
+  throw new HearsayError('ERR_CORRUPT', `${path} is damaged: write the store's name into it, without a line break`)
+}
