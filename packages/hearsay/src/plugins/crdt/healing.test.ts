@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { HearsayNode } from '../../index.ts'
-import { GCounter, OrSet } from '../../protocols/state/index.ts'
+import { GCounter, LwwMap, OrSet } from '../../protocols/state/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 
 describe('CRDTs in partition healing', () => {
@@ -15,21 +15,30 @@ describe('CRDTs in partition healing', () => {
     await net.until(() => nodes.every((node) => node.partition?.view.quorumStatus === 'majority'))
     const sets = nodes.map((node) => node.crdt('names', OrSet).value)
     const counters = nodes.map((node) => node.crdt('load', GCounter).value)
+    // Anti-entropy runs rarely for a large summary, so it cannot have repaired this value by chance.
+    const maps = [nodes[0], nodes.at(-1)].map((node) => (node as HearsayNode).crdt('large', LwwMap).value)
+    maps[0]?.set('ballast', new Uint8Array(4_000_000))
+    await net.until(() => maps[1]?.get('ballast') !== undefined)
     const heal = net.partition(nodes.slice(0, cut), nodes.slice(cut))
     await net.advance(20_000)
     const ends = [nodes[0], nodes.at(-1)] as HearsayNode[]
     const late = Array.from({ length: 10 }, (_, i) => ends.map((node) => node.crdt(`late-${i}`, GCounter).value)).flat()
     for (const counter of late) counter.add(1)
     for (const [i, set] of sets.entries()) set.add(i)
+    for (const [i, map] of maps.entries()) map.set(`${i}`, i)
     await net.advance(20_000)
     const atHealed: number[][] = []
     for (const node of nodes)
       node.on('healed', () =>
-        atHealed.push([...sets.map((set) => set.values().length), ...late.map(({ value }) => value)]),
+        atHealed.push([
+          ...sets.map((set) => set.values().length),
+          ...late.map(({ value }) => value),
+          ...maps.map((map) => [...map.entries()].length),
+        ]),
       )
     net.setInterval(() => counters[Math.floor(net.now) % size]?.add(1), 7)
     heal()
     await net.until(() => atHealed.length === size, 120_000)
-    expect(atHealed).toEqual(nodes.map(() => [...sets.map(() => size), ...late.map(() => 2)]))
+    expect(atHealed).toEqual(nodes.map(() => [...sets.map(() => size), ...late.map(() => 2), 3, 3]))
   })
 })
