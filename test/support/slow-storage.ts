@@ -6,6 +6,7 @@ export class SlowStorage extends MemoryStorage {
   isClosed = false
 
   override write(batch: readonly StorageWrite[], onDurable: () => void): void {
+    if (this.isClosed) throw new Error('the storage is closed')
     super.write(batch, () => this.#unflushed.push(onDurable))
   }
 
@@ -13,9 +14,9 @@ export class SlowStorage extends MemoryStorage {
     for (const onDurable of this.#unflushed.splice(0)) onDurable()
   }
 
-  /** Flushes on close, as a disk backend does. */
+  /** Refuses further writes and then flushes, as a disk backend does. */
   async close(): Promise<void> {
-    this.flush()
     this.isClosed = true
+    this.flush()
   }
 }

@@ -5,6 +5,7 @@ import type { PluginContext } from '../../node/plugin.ts'
 export class AsyncStorageAdapter implements RecordStorage {
   readonly #storage: RecordStorage
   readonly #context: Pick<PluginContext, 'run'>
+  #isDetached = false
 
   constructor(storage: RecordStorage, context: Pick<PluginContext, 'run'>) {
     this.#storage = storage
@@ -20,8 +21,14 @@ export class AsyncStorageAdapter implements RecordStorage {
   }
 
   write(batch: readonly StorageWrite[], onDurable: () => void): void {
+    if (this.#isDetached) return
     let isWriting = true
     this.#storage.write(batch, () => (isWriting ? onDurable() : this.#context.run(onDurable)))
     isWriting = false
+  }
+
+  /** Ignores further writes and never acknowledges them. Callbacks of the last flush may still attempt some. */
+  detach(): void {
+    this.#isDetached = true
   }
 }

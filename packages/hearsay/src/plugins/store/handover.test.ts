@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { SlowStorage } from '../../../../../test/support/slow-storage.ts'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import type { HearsayNode, ReplicatedStore } from '../../index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
@@ -127,6 +128,19 @@ describe('ReplicatedStore.close', () => {
     const reopened = await reopening
     await net.settle(reopened.ready())
     expect(reopened.get('key')?.text).toBe('value')
+  })
+
+  it('does not write to its storage while that flushes for the last time', async () => {
+    const net = virtualNetwork()
+    const [peer] = (await startReplicas(net, 1)) as [Replica]
+    await peer.store.set('theirs', 'value')
+    const durable = new SlowStorage()
+    const node = await net.createNode({ name: 'closer', join: peer.node.address })
+    const store = await node.store('s', { durable })
+    const first = store.set('first', '')
+    await net.until(() => store.size === 2)
+    await net.settle(store.close({ timeoutMs: 100 }))
+    await expect(first).resolves.toBeUndefined()
   })
 })
 

@@ -54,6 +54,7 @@ export class OpenStore<T> {
   readonly #services: StoreServices
   readonly #options: ValidatedStoreOptions<T>
   readonly #storage: ClosableStorage | undefined
+  readonly #adapter: AsyncStorageAdapter | undefined
   readonly #turn: Turn
   /** The `reject` functions of writes that are not yet durable. */
   readonly #unflushed = new Set<(error: HearsayError) => void>()
@@ -74,8 +75,9 @@ export class OpenStore<T> {
   ) {
     const { context, multiplexer } = services
     const { host } = context
+    this.#adapter = storage && new AsyncStorageAdapter(storage, context)
     const setup = {
-      storage: storage && new AsyncStorageAdapter(storage, context),
+      storage: this.#adapter,
       wallMs: () => host.wallClock(),
       defer: (action: () => void) => host.afterCallback(() => context.run(action)),
       conflicts: encodedPolicies(options.codec, options.conflicts),
@@ -317,6 +319,7 @@ export class OpenStore<T> {
     this.#stopHandover()
     this.#turn.end()
     this.context.run(() => this.#services.multiplexer.close(this.multiplexed))
+    this.#adapter?.detach()
     try {
       await this.#storage?.close?.()
     } finally {
