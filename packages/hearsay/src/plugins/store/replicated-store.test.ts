@@ -444,6 +444,17 @@ describe('a store with a codec', () => {
     expect(codes).toEqual(['ERR_STORE_SETTINGS', 'ERR_UNDECODABLE'])
   })
 
+  it('skips a key of which a merge function would get a value that it cannot decode', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const text = await a.store('x', { codec: 'text', conflicts: { '': 'all' } })
+    const json = await b.store<number>('x', { codec: 'json', conflicts: { '': (values) => Math.max(...values) } })
+    await Promise.all([text.set('a', '{'), json.set('a', 1), text.set('b', '2')])
+    await net.until(() => text.digest === json.digest)
+    expect(() => json.get('a')).toThrow(expect.objectContaining({ code: 'ERR_UNDECODABLE' }))
+    expect([...json.entries()].map(([key, { value }]) => [key, value])).toEqual([['b', 2]])
+  })
+
   it('returns a copy of the stored bytes', async () => {
     const store = await (await virtualNetwork().createNode()).store('x')
     await store.set('key', Uint8Array.of(1))

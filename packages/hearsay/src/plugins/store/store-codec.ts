@@ -31,10 +31,21 @@ export function encodedPolicies<T>(
   conflicts: Readonly<Record<string, ConflictPolicy<T>>>,
 ): Record<string, state.ConflictPolicy> {
   const convert = (policy: ConflictPolicy<T>): state.ConflictPolicy =>
-    typeof policy === 'function'
-      ? (values, key) => new Uint8Array(encodeValue(codec, policy(decodeAll(codec, key, values), key)))
-      : policy
+    typeof policy === 'function' ? (values, key) => mergeEncoded(codec, values, (all) => policy(all, key)) : policy
   return Object.fromEntries(Object.entries(conflicts).map(([prefix, policy]) => [prefix, convert(policy)]))
+}
+
+/** A value that cannot be decoded is the result, so that the key is reported like any other with such a value. */
+function mergeEncoded<T>(codec: Codec<T>, encoded: readonly Uint8Array[], merge: (values: T[]) => T): Uint8Array {
+  const values: T[] = []
+  for (const bytes of encoded) {
+    try {
+      values.push(codec.decode(bytes))
+    } catch {
+      return bytes
+    }
+  }
+  return new Uint8Array(encodeValue(codec, merge(values)))
 }
 
 function decodeAll<T>(codec: Codec<T>, key: string, values: readonly Uint8Array[]): T[] {
