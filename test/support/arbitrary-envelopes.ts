@@ -243,7 +243,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(STORE_PROTOCOL, STORE_TAGS.summary, {
     ...exchange,
     fingerprints: few(fc.record({ count: uint, sum: uint })),
-    history: fc.record({ settled: bytes, recent: bytes, wallMs: uint }),
+    history: fc.record({ settled: bytes, recent: bytes, wallMs: uint, partialUntilMs: uint }),
   }),
   of(STORE_PROTOCOL, STORE_TAGS.fetch, { ...exchange, ranges: few(fc.record({ ...keyRange, ids: few(uint) })) }),
   of(STORE_PROTOCOL, STORE_TAGS.page, { ...exchange, records: few(bytes), missingIds: few(uint), endKey: topic }),

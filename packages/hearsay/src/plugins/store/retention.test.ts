@@ -22,8 +22,8 @@ class Cluster {
     this.#options = options
   }
 
-  /** Starts a replica on a new machine, with an empty disk or a copy of another, and waits until it is ready. */
-  async start(seed?: Replica, copyOf?: Replica): Promise<Replica> {
+  /** Starts a replica on a new machine, with an empty disk or a copy of another. */
+  async open(seed?: Replica, copyOf?: Replica): Promise<Replica> {
     const { net } = this
     const node = await net.createNode({
       name: `n${this.#count++}`,
@@ -34,8 +34,14 @@ class Cluster {
     const warnings: string[] = []
     node.on('warning', ({ code }) => code.startsWith('ERR_STORE') && warnings.push(code))
     const store = await node.store('s', { durable: '/s', ...this.#options })
-    await net.settle(store.ready())
     return { node, store, disk: net.disk(node), warnings }
+  }
+
+  /** Like `open`, but waits until the replica is ready. */
+  async start(seed?: Replica, copyOf?: Replica): Promise<Replica> {
+    const replica = await this.open(seed, copyOf)
+    await this.net.settle(replica.store.ready())
+    return replica
   }
 
   /** Starts replicas that all have the given keys. */
@@ -171,6 +177,109 @@ describe('a deleted key', () => {
     await cluster.pass(0)
     cluster.net.jumpClock(a.node, -365 * DAY_MS)
     expect(await cluster.converge(a, await cluster.start(a, c))).toEqual([])
+  })
+})
+
+describe('a tombstone', () => {
+  it('is purged on time while other keys keep being overwritten', async () => {
+    const cluster = new Cluster({ tombstoneMs: 120_000 })
+    const replicas = await cluster.startAll(4, ['token'])
+    let count = 0
+    cluster.net.setInterval(() => void replicas[count++ % 4]?.store.set('hot', ''), 7000)
+    await cluster.net.advance(30_000)
+    await replicas[0].store.delete('token')
+    await cluster.net.advance(300_000)
+    expect(replicas.map(({ node }) => node.stores()[0]?.tombstones)).toEqual([0, 0, 0, 0])
+  })
+
+  it('is purged on time after the clock was briefly far ahead', async () => {
+    const cluster = new Cluster()
+    const [a] = await cluster.startAll(1, ['token'])
+    await a.store.delete('token')
+    cluster.net.jumpClock(a.node, 365 * DAY_MS)
+    await cluster.net.advance(2000)
+    cluster.net.jumpClock(a.node, -365 * DAY_MS)
+    await cluster.pass(32 * DAY_MS)
+    expect(a.node.stores()).toMatchObject([{ tombstones: 0 }])
+  })
+})
+
+describe('a key that was never deleted', () => {
+  it.each(['partition', 'restart', 'newcomer'])('survives a first sync that stalls for long (%s)', async (fault) => {
+    const cluster = new Cluster({ tombstoneMs: 200_000, bytesPerSecond: 20_000 })
+    const { net } = cluster
+    const [a] = await cluster.startAll(1, ['gone'])
+    await a.store.batch(Array.from({ length: 100 }, (_, i) => ({ key: `k${i}`, value: new Uint8Array(1000) })))
+    await net.advance(1000)
+    await a.store.delete('gone')
+    await net.advance(190_000)
+    for (const value of ['1', '2']) await a.store.set('hot', value)
+    let b = await cluster.open(a)
+    await net.until(() => b.store.size > 10)
+    const heal = net.partition([a.node], [b.node])
+    if (fault === 'restart') {
+      await b.node.close()
+      b = await cluster.start(undefined, b)
+    }
+    const newcomers = fault === 'newcomer' ? [await cluster.open(b)] : []
+    const heals = [heal, ...newcomers.map(({ node }) => net.partition([a.node], [node]))]
+    await net.advance(150_000)
+    for (const end of heals) end()
+    await net.settle(b.node.join(a.node.address))
+    expect([(await cluster.converge(a, b, ...newcomers)).length, a.warnings]).toEqual([101, []])
+  })
+
+  it('survives a replica whose wrong clock has expired it early', async () => {
+    const cluster = new Cluster()
+    const [a, b] = await cluster.startAll(2, [])
+    await a.store.set('session', '', { ttlMs: HOUR_MS })
+    await cluster.net.advance(1000)
+    await a.store.set('gone', '')
+    await cluster.net.advance(1000)
+    await a.store.delete('gone')
+    cluster.net.jumpClock(b.node, 365 * DAY_MS)
+    await cluster.net.advance(120_000)
+    cluster.net.jumpClock(b.node, -365 * DAY_MS)
+    expect([await cluster.converge(a, b), a.warnings]).toEqual([['session'], []])
+  })
+})
+
+describe('the quarantine', () => {
+  /** Returns a replica that has deleted the keys, and one that was away and still has them on its disk. */
+  async function deleteWhileAway(cluster: Cluster, keys: readonly string[]): Promise<[Replica, Replica]> {
+    const [a, c] = await cluster.startAll(2, [])
+    const values = keys.map((key) => ({ key, value: 'old' }))
+    await cluster.net.settle(a.store.batch(values, { replicas: 2 }))
+    await c.node.close()
+    await a.store.batch(keys.map((key) => ({ key, value: undefined })))
+    await cluster.pass(32 * DAY_MS)
+    return [a, c]
+  }
+
+  it('releases each key once if calls overlap', async () => {
+    const cluster = new Cluster()
+    const keys = Array.from({ length: 1000 }, (_, i) => `k${i + 1000}`)
+    const [a, c] = await deleteWhileAway(cluster, keys)
+    const { store } = await cluster.start(a, c)
+    cluster.net.jumpClock(a.node, -40 * DAY_MS)
+    await a.store.set('k1000', 'older than the quarantined value')
+    await cluster.net.until(() => store.size === 1)
+    const counts = await cluster.net.settle(Promise.all([store.quarantine.restore(), store.quarantine.discard('k12')]))
+    expect([counts[0] + counts[1], store.size, store.quarantine.size]).toEqual([999, counts[0] + 1, 1])
+  })
+
+  it('is filled when ready() resolves, even if the first peer is leaving', async () => {
+    const cluster = new Cluster()
+    const [a, c] = await deleteWhileAway(cluster, ['token'])
+    await a.store.set('kept', '')
+    const b = await cluster.start(a)
+    cluster.net.addLatency(400, [b.node])
+    const back = await cluster.open(a, c)
+    await cluster.net.until(() => back.store.get('kept') !== undefined, 10_000, 1)
+    const closing = a.store.close()
+    const keys = await cluster.net.settle(back.store.ready().then(() => keysOf(back.store)))
+    await cluster.net.settle(closing)
+    expect(keys).toEqual(['kept'])
   })
 })
 

@@ -215,6 +215,7 @@ export class StoreAntiEntropy {
     let isMerged = false
     let isLast = false
     this.#env.clearTimer(running.timer)
+    if (exchange.hasMore) this.#host.records.firstSync.onPartial(this.#host.wallMs())
     this.#host.records.whenFlushed(() => {
       if (isMerged) this.#continue(running)
       else isLast = !this.#sendNext(running)
@@ -252,8 +253,7 @@ export class StoreAntiEntropy {
     const { exchange } = running
     const { records } = this.#host
     const { result } = exchange
-    if (exchange.history !== undefined && result.isComplete && records.history.mergeSettled(exchange.history))
-      this.#historyAt.set(result.peer, this.#env.now())
+    if (result.isComplete) this.#adoptHistory(exchange)
     records.write([], () => {
       if (!this.#isRunning(running)) return
       const { keys: _keys, isComplete: _isComplete, ...comparison } = result
@@ -264,6 +264,14 @@ export class StoreAntiEntropy {
       if (result.isComplete) this.#last = comparison
       this.#end(running, result)
     })
+  }
+
+  #adoptHistory({ history, hasPeerRecords, options }: Exchange): void {
+    const { records, wallMs } = this.#host
+    if (history === undefined || !records.history.mergeSettled(history)) return
+    this.#historyAt.set(options.peer, this.#env.now())
+    if (history.partialUntilMs > history.wallMs) records.firstSync.onPartial(wallMs(), history.partialUntilMs)
+    else if (hasPeerRecords) records.firstSync.onComplete()
   }
 
   #end(running: Running, result: ReplicaDifference | undefined): void {

@@ -1,11 +1,10 @@
-import { compareTimestamps } from '../clocks/timestamp.ts'
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
 import { readChecked, withChecksum } from './checksum.ts'
 import { METADATA_KEYS } from './keys.ts'
 import { latestStamp, type StoreRecord } from './record.ts'
 import type { RecordStorage, StorageWrite } from './storage.ts'
-import type { Version } from './version.ts'
+import { includesWrite, type Version } from './version.ts'
 
 /** The maximum number of clocks in a {@link ClockVector}, which then takes about 45 KB. */
 const MAX_CLOCKS = 4096
@@ -30,6 +29,14 @@ class ClockVector {
     this.#times.set(clock, timeMs)
     if (this.#times.size > MAX_CLOCKS) this.#evictOldest()
     return true
+  }
+
+  /** Returns the earliest time of this vector among the clocks for which another vector has a later one. */
+  earliestBehind(other: ClockVector): number {
+    let earliest = other.#floor > this.#floor ? this.#floor : Number.MAX_SAFE_INTEGER
+    for (const [clock, timeMs] of other.#times)
+      if (timeMs > this.timeOf(clock)) earliest = Math.min(earliest, this.timeOf(clock))
+    return earliest
   }
 
   /** Adds the entries of another vector, except those that `known` covers. Returns whether anything has changed. */
@@ -110,10 +117,11 @@ export class DeletionHistory {
   /** Notes the values of `loser` that are missing from `winner`, and could outlive a tombstone. */
   onReplaced(loser: StoreRecord, winner: StoreRecord): void {
     const newest = this.#recent[1]
-    for (const { stamp, untilMs, value } of loser.versions) {
-      if (value === undefined || untilMs - stamp.wallMs <= this.#tombstoneMs) continue
+    for (const version of loser.versions) {
+      const { stamp } = version
+      if (!this.#outlivesTombstone(version)) continue
       if (stamp.wallMs < this.#settled.replaced.timeOf(stamp.node)) continue
-      if (winner.versions.some((kept) => compareTimestamps(kept.stamp, stamp) === 0)) continue
+      if (includesWrite(winner.versions, stamp)) continue
       const { wallMs } = latestStamp(winner)
       if (newest.replaced.raise(stamp.node, stamp.wallMs + 1) || wallMs < newest.timeMs) this.#isRecentDirty = true
       newest.timeMs = Math.min(newest.timeMs, wallMs)
@@ -134,8 +142,11 @@ export class DeletionHistory {
   }
 
   /** Returns whether a version that this replica does not have may have been deleted by a purged tombstone. */
-  mayBeDeleted({ stamp: { wallMs, node }, value }: Version): boolean {
-    return wallMs < this.#settled.timeMs && value !== undefined && wallMs < this.#settled.replaced.timeOf(node)
+  mayBeDeleted(version: Version): boolean {
+    const { wallMs, node } = version.stamp
+    return (
+      wallMs < this.#settled.timeMs && this.#outlivesTombstone(version) && wallMs < this.#settled.replaced.timeOf(node)
+    )
   }
 
   /** Makes the older generation of recent entries take effect. */
@@ -156,7 +167,9 @@ export class DeletionHistory {
     const theirs = decodePart(recent)
     const newest = this.#recent[1]
     if (theirs !== undefined && newest.replaced.merge(theirs.replaced, this.#settled.replaced)) {
-      newest.timeMs = Math.min(newest.timeMs, theirs.timeMs)
+      // A write is later than the one that it replaces. Without this bound, peers would pass an old time around forever.
+      const earliestMs = Math.max(theirs.timeMs, this.#settled.replaced.earliestBehind(theirs.replaced))
+      newest.timeMs = Math.min(newest.timeMs, earliestMs)
       this.#isRecentDirty = true
     }
     return theirs !== undefined
@@ -178,6 +191,10 @@ export class DeletionHistory {
     if (this.#isRecentDirty) batch.push([METADATA_KEYS.recentHistory, this.#encodeRecent()])
     this.#isSettledDirty = false
     this.#isRecentDirty = false
+  }
+
+  #outlivesTombstone({ stamp, untilMs, value }: Version): boolean {
+    return value !== undefined && untilMs - stamp.wallMs > this.#tombstoneMs
   }
 
   #encodeRecent(): Uint8Array {

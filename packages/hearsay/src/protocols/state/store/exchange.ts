@@ -1,9 +1,8 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { KeyDifference, LastWrite, ReplicaDifference } from './comparison.ts'
-import type { EncodedHistory } from './deletion-history.ts'
 import { ALL_KEYS, isBelow, type KeyRange } from './keys.ts'
 import { type FetchRange, type FetchRequest, MAX_ITEMS, type RecordPage, STORE_TAGS } from './messages.ts'
-import type { Summary, SummaryRequest } from './messages.ts'
+import type { PeerHistory, Summary, SummaryRequest } from './messages.ts'
 import type { Fingerprint } from './range-index.ts'
 import { mergeRanges, type PriorityRanges, type RangeLevel, RangeQueue } from './range-queue.ts'
 import { type EncodedRecord, hasValue, latestStamp } from './record.ts'
@@ -43,7 +42,9 @@ export class Exchange {
   /** The outstanding request. */
   request: SummaryRequest | FetchRequest | undefined
   /** The peer's deletion history at the start. */
-  history: EncodedHistory | undefined
+  history: PeerHistory | undefined
+  /** Whether the peer has reported any records. */
+  hasPeerRecords = false
   /** False if a record was rejected. */
   isComplete = true
   readonly #records: RecordTable
@@ -79,6 +80,11 @@ export class Exchange {
     }
   }
 
+  /** Whether any ranges remain to be compared or fetched. */
+  get hasMore(): boolean {
+    return this.#queue?.current !== undefined
+  }
+
   /** Returns the next request, or undefined if the comparison is over. */
   next(requestId: number): SummaryRequest | FetchRequest | undefined {
     const level = this.#queue?.current
@@ -99,6 +105,7 @@ export class Exchange {
   /** Handles the response to `request`. Returns false if it is invalid. */
   onSummary({ ranges }: SummaryRequest, { fingerprints }: Summary): boolean {
     if (fingerprints.length !== ranges.length) return false
+    this.hasPeerRecords ||= fingerprints.some(({ count }) => count > 0)
     const differing = ranges.filter((range, i) => this.#needsRecords(range, fingerprints[i] as Fingerprint))
     if (differing.length === 0) return true
     if (this.#level !== undefined) this.#descend(this.#level, differing)

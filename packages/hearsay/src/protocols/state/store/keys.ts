@@ -12,6 +12,7 @@ export const METADATA_KEYS = {
   totals: '\0totals',
   settledHistory: '\0history',
   recentHistory: '\0recent',
+  partial: '\0partial',
   /** A prefix, followed by the key of a record. */
   quarantine: '\0q/',
 } as const

@@ -1,7 +1,7 @@
 import { sameBytes } from '../../../base/bytes.ts'
 import { compareTimestamps, type HybridTimestamp } from '../clocks/timestamp.ts'
 import { encodeRecord, type EncodedRecord, hasDependencies, type StoreRecord } from './record.ts'
-import { compareVersions, covers, latestByClock, type Version } from './version.ts'
+import { compareVersions, covers, hasSeen, includesWrite, latestByClock, type Version } from './version.ts'
 
 /**
  * Merges two records of the same key. The result is independent of merge order, so nodes that have received the same
@@ -90,16 +90,13 @@ function withStubs([latest, ...others]: readonly Version[]): Version[] {
 /** Returns the causal context to keep under last-writer-wins, where writes without dependencies leave no trace. */
 function retainedContext({ versions, seen }: StoreRecord): HybridTimestamp[] {
   if (!hasDependencies({ versions })) return []
-  const isPlain = (stamp: HybridTimestamp): boolean =>
-    versions.some((version) => version.dependencies === undefined && compareTimestamps(version.stamp, stamp) === 0)
-  return seen.filter((stamp) => !isPlain(stamp))
+  const plain = versions.filter(({ dependencies }) => dependencies === undefined)
+  return seen.filter((stamp) => !includesWrite(plain, stamp))
 }
 
 /** Returns the versions of `record` that `other` has not replaced. */
 function survivingVersions(record: EncodedRecord, other: EncodedRecord): Version[] {
-  const isPresent = ({ stamp }: Version): boolean =>
-    other.versions.some((version) => compareTimestamps(version.stamp, stamp) === 0)
-  return record.versions.filter((version) => isPresent(version) || !covers(other.seen, version.stamp))
+  return record.versions.filter(({ stamp }) => includesWrite(other.versions, stamp) || !hasSeen(other, stamp))
 }
 
 /** Sorts versions newest first and removes duplicates, of which one may have lost its expired value. */

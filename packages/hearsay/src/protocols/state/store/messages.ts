@@ -57,12 +57,18 @@ export interface SummaryRequest extends Exchange {
   readonly wantsHistory: boolean
 }
 
+/** A replica's deletion history, with its wall-clock time and its `FirstSync.partialUntilMs`. */
+export interface PeerHistory extends EncodedHistory {
+  readonly wallMs: number
+  readonly partialUntilMs: number
+}
+
 /** The response to a {@link SummaryRequest}. */
 export interface Summary extends Exchange {
   readonly tag: typeof STORE_TAGS.summary
   readonly fingerprints: readonly Fingerprint[]
-  /** The sender's deletion history and wall-clock time, if they were requested. */
-  readonly history?: (EncodedHistory & { readonly wallMs: number }) | undefined
+  /** Present if it was requested. */
+  readonly history?: PeerHistory | undefined
 }
 
 /** A range, with the ids of the records that the requester has in it. */

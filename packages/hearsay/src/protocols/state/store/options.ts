@@ -39,6 +39,8 @@ const DAY_MS = 86_400_000
 export const MAX_VALUE_BYTES = 0x400000
 /** The largest record that a write may create, with all its concurrent values. */
 export const MAX_RECORD_BYTES: number = 3 * MAX_VALUE_BYTES
+/** The largest record that a merge may create. A larger one could not be sent. */
+export const MAX_MERGED_BYTES: number = 2 * MAX_RECORD_BYTES
 
 /** The default store options. */
 export const STORE_DEFAULTS: StoreOptions = {

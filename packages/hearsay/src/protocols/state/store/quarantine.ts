@@ -24,11 +24,11 @@ export class Quarantine {
     return this.#size
   }
 
-  /** Yields the keys that start with `prefix`, in order. Rows may be written during the iteration. */
+  /** Yields the keys that start with `prefix`, in order. Rows may be written or removed during the iteration. */
   *keys(prefix: string): Generator<string> {
     for (const key of storedKeys(this.#storage, PREFIX + prefix)) {
       if (!key.startsWith(PREFIX + prefix)) return
-      yield key.slice(PREFIX.length)
+      if (this.#storage.get(key) !== undefined) yield key.slice(PREFIX.length)
     }
   }
 

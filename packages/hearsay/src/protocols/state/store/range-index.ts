@@ -181,6 +181,12 @@ export class RangeIndex {
     return this.#deadline <= nowMs
   }
 
+  /** Makes {@link visitDue} look at all records again. */
+  resetDeadlines(): void {
+    for (const segment of this.#segments) segment.deadline = 0
+    this.#deadline = 0
+  }
+
   /**
    * Visits the records whose deadline has passed, until about `budget` records have been read.
    * @param visit - Returns when to visit the record again, or Infinity if the caller is about to replace it.

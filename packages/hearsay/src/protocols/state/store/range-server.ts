@@ -69,7 +69,9 @@ export class RangeServer {
       return { count, sum }
     })
     const summary = { tag: STORE_TAGS.summary, requestId, fingerprints }
-    return wantsHistory ? { ...summary, history: { ...records.history.encode(), wallMs: wallMs() } } : summary
+    if (!wantsHistory) return summary
+    const { partialUntilMs } = records.firstSync
+    return { ...summary, history: { ...records.history.encode(), wallMs: wallMs(), partialUntilMs } }
   }
 
   #serve(): void {

@@ -2,10 +2,10 @@ import { MAX_FUTURE_MS } from '../clocks/timestamp.ts'
 import { DecodeError } from '../encoding/decode-error.ts'
 import { isKey } from './keys.ts'
 import { mergeRecords } from './merge.ts'
-import { MAX_VALUE_BYTES } from './options.ts'
+import { MAX_MERGED_BYTES, MAX_VALUE_BYTES } from './options.ts'
 import { decodeRecord, type EncodedRecord, hasValue, MAX_VERSIONS, peekKey } from './record.ts'
 import type { Change, RecordTable } from './record-table.ts'
-import { covers } from './version.ts'
+import { hasSeen } from './version.ts'
 
 /**
  * A replica accepts this many times `maxKeys` from its peers. Each side of a partition may fill the store, and both must
@@ -53,6 +53,8 @@ export function receiveRecords(
     const isNewKey = after !== undefined && hasValue(after) && (ours === undefined || !hasValue(ours))
     if (after !== undefined && after.versions.length > MAX_VERSIONS)
       rejected.push({ key, reason: `the key would have more than ${MAX_VERSIONS} concurrent values` })
+    else if (after !== undefined && after.bytes.length > MAX_MERGED_BYTES)
+      rejected.push({ key, reason: `the key would have more than ${MAX_MERGED_BYTES} bytes of concurrent values` })
     else if (isNewKey && room-- <= 0)
       rejected.push({ key, reason: `the store has ${RECEIVED_KEYS_FACTOR} times as many keys as maxKeys (${maxKeys})` })
     else changes.set(key, { key, before: earlier === undefined ? ours : earlier.before, after })
@@ -83,7 +85,7 @@ function mayBeDeleted(
   if (ours !== undefined && !ours.keepsAll) return false
   for (const version of theirs.versions) {
     if (!table.history.mayBeDeleted(version) || version.untilMs <= nowMs) continue
-    if (ours === undefined ? !table.isDamaged(theirs.key) : !covers(ours.seen, version.stamp)) return true
+    if (ours === undefined ? !table.isDamaged(theirs.key) : !hasSeen(ours, version.stamp)) return true
   }
   return false
 }

@@ -3,6 +3,7 @@ import { DecodeError } from '../encoding/decode-error.ts'
 import { hasChecksum, readChecked, withChecksum } from './checksum.ts'
 import { DeletionHistory } from './deletion-history.ts'
 import { deadlineOf, neededUntil, purgeTime, withoutExpired } from './expiry.ts'
+import { FirstSync } from './first-sync.ts'
 import { ALL_KEYS, FIRST_KEY, isBelow, type KeyRange, METADATA_KEYS } from './keys.ts'
 import { RangeIndex, Totals } from './range-index.ts'
 import { decodeRecord, type EncodedRecord, hasValue } from './record.ts'
@@ -39,6 +40,7 @@ export class RecordTable {
   readonly storage: RecordStorage
   readonly index: RangeIndex
   readonly history: DeletionHistory
+  readonly firstSync: FirstSync
   readonly #options: RecordTableOptions
   readonly #damaged = new Set<string>()
   /** Damaged keys that the index still counts. */
@@ -46,12 +48,15 @@ export class RecordTable {
   /** Persisted with each write, so that they are known before the index is loaded. */
   #totals: Totals
   #unflushed = 0
+  /** The latest time for which a purge was postponed. */
+  #retryAtMs = 0
 
   constructor(options: RecordTableOptions) {
     const { storage = new MemoryStorage(), tombstoneMs } = options
     this.storage = storage
     this.#options = options
     this.history = new DeletionHistory(storage, tombstoneMs)
+    this.firstSync = new FirstSync(storage, tombstoneMs)
     this.index = new RangeIndex({
       scan: (range) => this.scan(range),
       deadlineOf: (record) => deadlineOf(record, tombstoneMs),
@@ -132,6 +137,7 @@ export class RecordTable {
     }
     if (this.#options.storage !== undefined) {
       this.history.save(rows)
+      this.firstSync.save(rows)
       if (changes.length > 0) rows.push([METADATA_KEYS.totals, encodeTotals(this.#totals)])
     }
     if (rows.length === 0) return this.whenFlushed(onDurable)
@@ -149,12 +155,21 @@ export class RecordTable {
     else this.storage.write([], callback)
   }
 
+  /** Returns whether {@link expire} may have work to do. If the clock was set back, postponed purges are due again. */
+  hasDue(nowMs: number): boolean {
+    if (nowMs < this.#retryAtMs - 2 * PURGE_RETRY_MS) {
+      this.#retryAtMs = 0
+      this.index.resetDeadlines()
+    }
+    return this.index.hasDue(nowMs)
+  }
+
   /** Returns some of the changes that are due: values expire, and tombstones are purged. */
   expire(nowMs: number): Change[] {
     const changes: Change[] = []
     this.index.visitDue(nowMs, EXPIRY_BUDGET, (before) => {
       const after = this.asOf(before, nowMs)
-      if (after === before) return nowMs + PURGE_RETRY_MS
+      if (after === before) return (this.#retryAtMs = nowMs + PURGE_RETRY_MS)
       changes.push({ key: before.key, before, after })
       return Number.POSITIVE_INFINITY
     })

@@ -1,18 +1,12 @@
 import { decodeUtf8, utf8Length, writeUtf8 } from '../../../base/utf8.ts'
 import { VarintReader, varintLength, writeVarint } from '../../../base/varint.ts'
-import {
-  compareTimestamps,
-  type HybridTimestamp,
-  putTimestamp,
-  TIMESTAMP_BYTES,
-  timestampAt,
-} from '../clocks/timestamp.ts'
+import { type HybridTimestamp, putTimestamp, TIMESTAMP_BYTES, timestampAt } from '../clocks/timestamp.ts'
 import { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
 import { DecodeError } from '../encoding/decode-error.ts'
 import { CHECKSUM_BYTES, checksumOf, hasChecksum, writeChecksum } from './checksum.ts'
 import { type CausalDependency, readDependencies, writeDependencies } from './dependencies.ts'
-import { compareVersions, latestByClock, type Version } from './version.ts'
+import { compareVersions, includesWrite, latestByClock, type Version } from './version.ts'
 
 /** The replicated state of one key. */
 export interface StoreRecord {
@@ -38,7 +32,7 @@ export interface EncodedRecord extends StoreRecord {
   readonly id: number
 }
 
-/** The maximum number of concurrent versions of a key. Merging takes quadratic time. */
+/** The maximum number of concurrent versions of a key. */
 export const MAX_VERSIONS = 4096
 
 /** The high four bits of the first byte. Any change to the encoding needs a new format number. */
@@ -67,9 +61,7 @@ export function latestStamp({ versions }: Pick<StoreRecord, 'versions'>): Hybrid
 export function encodeRecord(record: StoreRecord): EncodedRecord {
   const { key, versions, seen, keepsAll, replacedUntilMs } = record
   const isSingle = versions.length === 1 && seen.length === 1
-  const others = isSingle
-    ? []
-    : seen.filter((stamp) => !versions.some((one) => compareTimestamps(one.stamp, stamp) === 0))
+  const others = isSingle ? [] : seen.filter((stamp) => !includesWrite(versions, stamp))
   const lists = hasDependencies(record) ? versions.map(encodeDependencies) : undefined
   const hasLists = versions.length > 1 || others.length > 0
   const keyBytes = utf8Length(key)

@@ -4,11 +4,11 @@ import { Rng } from '../../../base/rng.ts'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
 import { SlowStorage } from '../../../../../../test/support/slow-storage.ts'
-import { StoreError } from '../index.ts'
+import { STORE_PROTOCOL, StoreError } from '../index.ts'
 import type { ReplicaDifference } from './comparison.ts'
 import { applyWrite } from './merge.ts'
 import { FORWARDING, type RecordPush, STORE_TAGS, type StoreMessage, type SummaryRequest } from './messages.ts'
-import type { StoreOptions } from './options.ts'
+import { MAX_VALUE_BYTES, type StoreOptions } from './options.ts'
 import type { ConflictPolicy } from './policies.ts'
 import { encodeRecord, decodeRecord } from './record.ts'
 import { MemoryStorage } from './storage.ts'
@@ -270,6 +270,16 @@ describe('a corrupt stored record', () => {
     fixture.store.onMessage(B, push(record))
     expect([fixture.read('a'), fixture.store.digest]).toEqual([['1'], digest])
   })
+
+  it('is reported to watchers when a deletion replaces it', () => {
+    const fixture = new Fixture()
+    const keys: string[] = []
+    fixture.store.set('a', bytes('1'))
+    fixture.storage.write([['a', bytes('damaged')]], () => undefined)
+    fixture.store.watch('', (key) => keys.push(key))
+    fixture.store.delete('a')
+    expect([keys, fixture.read('a')]).toEqual([['a'], undefined])
+  })
 })
 
 describe('a comparison', () => {
@@ -374,6 +384,17 @@ describe('limits on received records', () => {
     const fixture = new Fixture({ maxKeys: 1 })
     fixture.store.onMessage(B, push(...['a', 'b', 'c', 'd', 'e'].map((key) => recordOf(key, 'value'))))
     expect([fixture.store.size, fixture.env.takeEvents()]).toMatchObject([4, [{ type: 'store-rejected', key: 'e' }]])
+  })
+
+  it('reject a concurrent value that would make its record too large to send', () => {
+    const fixture = new Fixture()
+    const value = new Uint8Array(MAX_VALUE_BYTES)
+    for (let node = 1; node <= 7; node++) {
+      const version = { stamp: { wallMs: NOW, logical: 0, node }, untilMs: Number.POSITIVE_INFINITY, value }
+      fixture.store.onMessage(B, push(encodeRecord(applyWrite(undefined, 'key', version, true)).bytes))
+    }
+    expect(fixture.storage.get('key')?.length).toBeLessThan(STORE_PROTOCOL.maxMessageBytes as number)
+    expect(fixture.env.takeEvents()).toContainEqual(expect.objectContaining({ type: 'store-rejected', key: 'key' }))
   })
 
   it('reject a record with too many versions', () => {

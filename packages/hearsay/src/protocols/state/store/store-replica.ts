@@ -375,8 +375,9 @@ export class StoreReplica implements Layer<StoreMessage> {
   #onPeriod(): void {
     const now = this.#env.now()
     this.#env.setTimer(this.options.periodMs, TIMER.period, 0)
-    const hasBacklog = this.#antiEntropy.hasBacklog || this.backups.merges > 0
-    if (now - this.#settledAt >= Math.min(SETTLE_MS, this.options.tombstoneMs / 4) && !hasBacklog) {
+    const isPartial = this.#records.firstSync.partialUntilMs > this.#wallMs()
+    const isBehind = isPartial || this.#antiEntropy.hasBacklog || this.backups.merges > 0
+    if (now - this.#settledAt >= Math.min(SETTLE_MS, this.options.tombstoneMs / 4) && !isBehind) {
       this.#settledAt = now
       this.#records.history.settle()
       this.#records.write([], () => {})
@@ -390,9 +391,9 @@ export class StoreReplica implements Layer<StoreMessage> {
   /** Expires values and purges tombstones, in steps if there are many. */
   #expire(): void {
     const nowMs = this.#wallMs()
-    if (this.#isExpiring || !this.#records.index.hasDue(nowMs)) return
+    if (this.#isExpiring || !this.#records.hasDue(nowMs)) return
     this.#commit(this.#records.expire(nowMs))
-    this.#isExpiring = this.#records.index.hasDue(nowMs)
+    this.#isExpiring = this.#records.hasDue(nowMs)
     if (this.#isExpiring) this.#env.setTimer(1, TIMER.expiry, 0)
   }
 
@@ -401,7 +402,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     const records = this.#records
     if (this.size + keys <= this.options.maxKeys) return
     const nowMs = this.#wallMs()
-    while (this.size + keys > this.options.maxKeys && records.index.hasDue(nowMs)) this.#commit(records.expire(nowMs))
+    while (this.size + keys > this.options.maxKeys && records.hasDue(nowMs)) this.#commit(records.expire(nowMs))
   }
 
   #deferByTimer(action: () => void): void {
@@ -461,10 +462,13 @@ export class StoreReplica implements Layer<StoreMessage> {
   #commit(changes: readonly Change[], onDurable?: () => void, rows: StorageWrite[] = []): void {
     if (this.#quarantine.size > 0 && rows.length === 0) this.#dropReplacedFromQuarantine(changes, rows)
     this.#view.onChanges(changes)
+    const visible = changes.filter(
+      ({ key, before, after }) =>
+        (after !== undefined && hasValue(after)) ||
+        (before === undefined ? this.#records.isDamaged(key) : hasValue(before)),
+    )
     const notify = (): void => {
-      for (const { key, before, after } of changes)
-        if ((after !== undefined && hasValue(after)) || (before !== undefined && hasValue(before)))
-          this.#changeFeed.onChange(key)
+      for (const { key } of visible) this.#changeFeed.onChange(key)
       onDurable?.()
     }
     this.#records.write(changes, notify, rows)

@@ -35,6 +35,32 @@ export function latestByClock(stamps: readonly HybridTimestamp[]): readonly Hybr
   return [...latest.values()].sort((a, b) => a.node - b.node)
 }
 
+/** Returns whether some versions, which must be sorted newest first, include a write. */
+export function includesWrite(versions: readonly Version[], write: HybridTimestamp): boolean {
+  let [low, high] = [0, versions.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    const order = compareTimestamps((versions[middle] as Version).stamp, write)
+    if (order === 0) return true
+    if (order > 0) low = middle + 1
+    else high = middle
+  }
+  return false
+}
+
+/** Like {@link covers}, but for a record's own context, which is sorted by clock id and may be very long. */
+export function hasSeen({ seen }: { readonly seen: readonly HybridTimestamp[] }, write: HybridTimestamp): boolean {
+  let [low, high] = [0, seen.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    const stamp = seen[middle] as HybridTimestamp
+    if (stamp.node === write.node) return compareTimestamps(write, stamp) <= 0
+    if (stamp.node < write.node) low = middle + 1
+    else high = middle
+  }
+  return false
+}
+
 /** Returns whether a causal context includes a write. */
 export function covers(seen: readonly HybridTimestamp[], write: HybridTimestamp): boolean {
   return seen.some((stamp) => stamp.node === write.node && compareTimestamps(write, stamp) <= 0)

@@ -20,6 +20,8 @@ export class CatchUp {
   readonly #synced = new Set<PeerId>()
   /** The peers whose last sync failed, in the order of their failures. */
   readonly #failed = new Set<PeerId>()
+  /** The peers that have failed to fetch this replica's records. */
+  readonly #refused = new Set<PeerId>()
   #state: 'idle' | 'syncing' | 'failed' | 'done' = 'idle'
 
   constructor(host: SyncHost, onDone: () => void) {
@@ -56,9 +58,12 @@ export class CatchUp {
     return ids.find((id) => !this.#failed.has(id)) ?? ([...this.#failed].find((id) => ids.includes(id)) as PeerId)
   }
 
-  /** If this replica has records that the peer lacks, the peer fetches them, and thereby rejects the obsolete ones. */
+  /**
+   * If this replica has records that the peer lacks, the peer fetches them, and thereby rejects the obsolete ones. If
+   * that fails, the other peers are tried, and then the same peer once more, because it may never accept them.
+   */
   #sync(peer: PeerId, isEnough: boolean): void {
-    const { replica } = this.#host
+    const { replica, peers } = this.#host
     const onSynced = (): void => {
       this.#synced.add(peer)
       this.#state = 'idle'
@@ -68,8 +73,14 @@ export class CatchUp {
     this.#state = 'syncing'
     replica.compareWith(peer, (difference) => {
       if (difference === undefined) return this.#onFailed(peer)
-      if (difference.missingRemotely === 0) onSynced()
-      else replica.requestPull(peer, onSynced)
+      if (difference.missingRemotely === 0) return onSynced()
+      replica.requestPull(peer, (isStored) => {
+        const known = peers.get(peer)
+        const isStaying = known !== undefined && hasStatus(known, 'leaving') === false
+        if (isStored || (isStaying && this.#refused.has(peer))) return onSynced()
+        this.#refused.add(peer)
+        this.#onFailed(peer)
+      })
     })
   }
 

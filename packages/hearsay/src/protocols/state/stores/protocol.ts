@@ -1,7 +1,7 @@
 import { BYTES, FLAG, list, optional, PEER, record, TEXT, UINT } from '../../../core/fields.ts'
 import type { Protocol } from '../../../core/protocol.ts'
 import { MAX_ITEMS, STORE_TAGS } from '../store/messages.ts'
-import { MAX_RECORD_BYTES } from '../store/options.ts'
+import { MAX_MERGED_BYTES } from '../store/options.ts'
 import type { StoreMultiplexerEvent } from './events.ts'
 import { MAX_LISTED_PEERS, type StoreMultiplexerMessage, STORES_TAGS } from './messages.ts'
 
@@ -24,7 +24,7 @@ export const STORE_PROTOCOL: Protocol<StoreMultiplexerMessage, StoreMultiplexerE
     [STORE_TAGS.summary]: record({
       ...EXCHANGE,
       fingerprints: list(record({ count: UINT, sum: UINT }), MAX_ITEMS.ranges),
-      history: optional(record({ settled: BYTES, recent: BYTES, wallMs: UINT })),
+      history: optional(record({ settled: BYTES, recent: BYTES, wallMs: UINT, partialUntilMs: UINT })),
     }),
     [STORE_TAGS.fetch]: record({ ...EXCHANGE, ranges: list(record({ ...RANGE, ids: IDS }), MAX_ITEMS.ranges) }),
     [STORE_TAGS.page]: record({ ...EXCHANGE, records: RECORDS, missingIds: IDS, endKey: TEXT }),
@@ -40,8 +40,8 @@ export const STORE_PROTOCOL: Protocol<StoreMultiplexerMessage, StoreMultiplexerE
     }),
     [STORES_TAGS.closed]: record({ store: UINT }),
   },
-  /** Leaves room for the merge of two records of the maximum size, at the end of a page. */
-  maxMessageBytes: 2 * MAX_RECORD_BYTES + 1_048_576,
+  /** Leaves room for the largest record at the end of a page. */
+  maxMessageBytes: MAX_MERGED_BYTES + 1_048_576,
   trafficClass: ({ tag }) => (tag === STORE_TAGS.page ? 'bulk' : 'messages'),
   queueKey: ({ store }) => store,
 }
