@@ -1,8 +1,9 @@
 import { randomInt } from '../../packages/hearsay/src/base/rng.ts'
-import { type HearsayNode, OrSet, PnCounter, type TopicMessage } from '../../packages/hearsay/src/index.ts'
+import type { HearsayNode, TopicMessage } from '../../packages/hearsay/src/index.ts'
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
-import { BROADCASTS, type History, type Process, type Published, type Replicas, type Subscription } from './history.ts'
+import { BROADCASTS, type History, type Process, type Published, type Subscription } from './history.ts'
 import { pick } from './plan.ts'
+import { StateApplication } from './state/application.ts'
 
 /** The topics, each named after its order. */
 export const TOPICS = ['sender', 'causal', 'none'] as const
@@ -11,7 +12,6 @@ type TopicName = (typeof TOPICS)[number]
 export const JOBS = 'jobs'
 
 const MEMBER_EVENTS = ['join', 'leave', 'fail', 'update', 'reap'] as const
-const STORE_KEYS = 12
 const SLOW_LIMIT = 4
 const SLOW_READ_MS = 200
 
@@ -19,25 +19,18 @@ const SLOW_READ_MS = 200
 const payloadOf = (id: number, bytes: number): string => String(id).padEnd(bytes)
 const idOf = (payload: Uint8Array): number => Number(Buffer.from(payload).toString())
 
-interface OpenReplicas {
-  write(random: () => number): void
-  read(): Replicas
-}
-
 /** The application on one node. It uses only the public API, and records what it does and sees. */
 export class Application {
   readonly node: HearsayNode
   readonly process: Process
   /** The addresses in the node's `join` option. */
   readonly seeds: readonly string[]
+  readonly state: StateApplication
   isPaused = false
-  /** Peers reject the writes of a node whose clock is more than a minute ahead. */
-  isClockAhead = false
   readonly #net: VirtualNetwork
   readonly #history: History
   readonly #subscriptions = new Map<string, Subscription>()
   readonly #publishers = new Map<string, ReturnType<HearsayNode['topic']>>()
-  #replicas: OpenReplicas | undefined
 
   constructor(
     net: VirtualNetwork,
@@ -60,14 +53,19 @@ export class Application {
       memberEvents: [],
       userEvents: [],
       queries: [],
-      added: [],
+      holdings: new Map(),
+      mayQuarantine: false,
+      load: history.processes.length + 1,
+      isSynced: false,
       version: 0,
       settledAt: undefined,
       end: undefined,
+      leave: undefined,
       view: undefined,
     }
     this.process = process
     history.processes.push(process)
+    this.state = new StateApplication(net, history, node, process, (call, action) => this.#call(call, action))
     for (const type of MEMBER_EVENTS)
       node.on(type, (member) => process.memberEvents.push({ type, member, at: net.now }))
     node.on('event', ({ payload }) => process.userEvents.push({ id: idOf(payload), at: net.now }))
@@ -135,39 +133,7 @@ export class Application {
     else if (roll < 65) this.#sendEvent(pick([0, 450], random))
     else if (roll < 70) this.#query(randomInt(random, 3) === 0 ? pick(this.node.members(), random).name : undefined)
     else if (roll < 73) this.#call('setTags', () => this.node.setTags({ version: String(++this.process.version) }))
-    else if (!this.isClockAhead) this.#replicas?.write(random)
-  }
-
-  /** Opens a store, a counter and a set. */
-  async openReplicas(): Promise<void> {
-    const counter = this.node.crdt('counter', PnCounter)
-    const set = this.node.crdt('set', OrSet)
-    const store = await this.node.store('store')
-    this.#call('store.ready', () => store.ready())
-    this.#call('crdt.ready', () => set.ready())
-    const { writes } = this.#history
-    let count = 0
-    this.#replicas = {
-      write: (random) => {
-        const value = `${this.process.instance}/${count++}`
-        const key = `key-${randomInt(random, STORE_KEYS)}`
-        const roll = randomInt(random, 6)
-        if (roll === 0) this.#call('store.delete', () => store.delete(key))
-        else if (roll < 4) {
-          writes.set(key, (writes.get(key) ?? new Set<string>()).add(value))
-          this.#call('store.set', () => store.set(key, value))
-        } else {
-          this.process.added.push(value)
-          this.#call('counter.add', () => counter.value.add(1))
-          this.#call('set.add', () => set.value.add(value))
-        }
-      },
-      read: () => ({
-        store: Object.fromEntries([...store.entries()].map(([key, { text }]) => [key, text])),
-        counter: counter.value.value,
-        set: [...set.value.values()].map(String).sort(),
-      }),
-    }
+    else this.state.act(random)
   }
 
   /** Joins a node by hand, as an operator would. */
@@ -177,8 +143,18 @@ export class Application {
 
   /** Leaves gracefully. The promise resolves when `leave()` has settled. */
   leave(): Promise<void> {
-    this.process.end = { how: 'leave', at: this.#net.now }
-    return this.#track('leave', () => this.node.leave())
+    const { node, process, seeds } = this
+    process.end = { how: 'leave', at: this.#net.now }
+    const readyPeers = this.#history.live.filter(({ name, instance, address, isSynced }) => {
+      const member = node.member(name)
+      const isSeed = !process.isSynced && seeds.includes(address)
+      return isSynced && (isSeed || (member?.instance === instance && member.status === 'alive'))
+    })
+    return this.#track('leave', async () => {
+      const { unconfirmed } = await node.leave()
+      process.leave = { at: this.#net.now, unconfirmed, readyPeers }
+      for (const { name } of unconfirmed) this.#history.ledger.excuseUnshared(name)
+    })
   }
 
   /** Records the node's current member list and replicas. */
@@ -187,7 +163,7 @@ export class Application {
     this.process.view = {
       isClosed,
       members: this.node.members(),
-      replicas: isClosed ? undefined : this.#replicas?.read(),
+      state: isClosed ? undefined : this.state.inspect(),
     }
   }
 

@@ -20,7 +20,7 @@ export function wholeNodeCheck(name: string, fullSeeds: number): Check {
       title:
         'default nodes keep every documented guarantee under random faults, and each checker catches a planted bug',
       seeds: { small: 4, full: fullSeeds },
-      isCheap: (seed) => planOf(seed).nodes <= 4 && !planOf(seed).hasReplicas,
+      isCheap: (seed) => planOf(seed).nodes <= 4 && planOf(seed).workload === 'messages',
       runSeed: (seed) => runPlan(planOf(seed)),
       worker: 'test/whole-node/seed-worker.js',
       async summarize(report, outcomes) {
@@ -61,11 +61,26 @@ function reportCoverage(report: Report, outcomes: readonly Outcome[]): void {
     'runs with a small MTU',
     outcomes.filter(({ plan }) => plan.mtu !== undefined),
   )
+  expectSome(
+    'runs with regions',
+    outcomes.filter(({ plan }) => plan.regions > 1),
+  )
+  expectSome(
+    'runs with gauges',
+    outcomes.filter(({ plan }) => plan.hasGauges),
+  )
   reportTotals(report, outcomes, {
     deliveries: 'deliveries',
     lostGaps: 'lost gaps',
     unconfirmedGaps: 'unconfirmed gaps',
     slowGaps: 'slow gaps',
+    writes: 'writes to stores and CRDTs',
+    excusedWrites: 'writes that may have lost their only copy',
+    quarantinedWrites: 'quarantined writes',
+    unconfirmedLeaves: 'leaves with unconfirmed state',
+    soldUnits: 'sold units',
+    fetches: 'fetched payloads',
+    virtualDays: 'virtual days',
   })
   for (const { name, withinMs } of CHECKERS) {
     if (withinMs === undefined) continue

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import {
   type Arrival,
+  type Checker,
   type Gap,
   type History,
   type MemberEvent,
@@ -11,14 +12,7 @@ import {
   type Subscription,
 } from './history.ts'
 import { ABSENCES, type FaultKind, MINUTE, SECOND } from './plan.ts'
-
-/** Judges one documented guarantee, from the history alone. */
-export interface Checker {
-  readonly name: string
-  /** For a guarantee that holds eventually, the time allowed after the faults have ended. */
-  readonly withinMs?: number
-  violations(history: History): Iterable<string>
-}
+import { STATE_CHECKERS } from './state/checkers.ts'
 
 /** The limits that the documentation states. They are not imported, so that a changed default is noticed. */
 const RETENTION_MS = 60 * SECOND
@@ -54,8 +48,7 @@ export const CHECKERS: readonly Checker[] = [
   { name: 'every gap has a cause', violations: needlessGaps },
   { name: 'prompt delivery after an absence', violations: lateMessages },
   { name: 'no history for a late subscriber', violations: oldMessages },
-  { name: 'stores converge', withinMs: 2 * MINUTE, violations: divergentStores },
-  { name: 'CRDTs converge', withinMs: 2 * MINUTE, violations: divergentCrdts },
+  ...STATE_CHECKERS,
   { name: 'no errors', violations: errors },
   { name: 'every promise settles', withinMs: 2 * MINUTE, violations: pendingCalls },
 ]
@@ -354,40 +347,6 @@ function* oldMessages({ subscriptions }: History): Iterable<string> {
       if ((message.resolvedAt ?? subscription.at) >= subscription.at - MOMENT_MS) continue
       yield `${subscriber(subscription)} subscribed at ${seconds(subscription.at)}, and got ${label(message)}`
     }
-  }
-}
-
-// Stores and CRDTs
-
-function* divergentStores({ live, writes }: History): Iterable<string> {
-  const [first] = live
-  for (const { name, view } of live) {
-    const [own = {}, other = {}] = [view?.replicas?.store, first?.view?.replicas?.store]
-    for (const key of new Set([...Object.keys(own), ...Object.keys(other)])) {
-      const value = own[key]
-      if (value !== other[key]) yield `${key} is ${value} on ${name}, and ${other[key]} on ${first?.name}`
-      if (value !== undefined && writes.get(key)?.has(value) !== true) yield `nobody wrote ${value} to ${key}`
-    }
-  }
-}
-
-/** The updates of a process that has ended may be lost, but not those of a live one. */
-function* divergentCrdts({ live, processes }: History): Iterable<string> {
-  const [first] = live
-  const certain = live.flatMap(({ added }) => added)
-  const possible = new Set(processes.flatMap(({ added }) => added))
-  for (const { name, view } of live) {
-    if (view?.replicas === undefined) continue
-    const { counter, set } = view.replicas
-    const other = first?.view?.replicas
-    if (counter !== other?.counter)
-      yield `the counter is ${counter} on ${name}, and ${other?.counter} on ${first?.name}`
-    if (counter < certain.length || counter > possible.size) {
-      yield `the counter is ${counter} on ${name}, not from ${certain.length} to ${possible.size}`
-    }
-    if (!isDeepStrictEqual(set, other?.set)) yield `the sets of ${name} and ${first?.name} differ`
-    for (const item of certain) if (!set.includes(item)) yield `the set of ${name} lacks ${item}`
-    for (const item of set) if (!possible.has(item)) yield `nobody added ${item} to the set of ${name}`
   }
 }
 

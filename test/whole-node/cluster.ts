@@ -1,13 +1,15 @@
 import { randomInt, sampleItems } from '../../packages/hearsay/src/base/rng.ts'
 import type { HearsayNode } from '../../packages/hearsay/src/index.ts'
 import {
+  type MemoryDisk,
   type VirtualNetwork,
   virtualNetwork,
   type VirtualNodeOptions,
 } from '../../packages/hearsay/src/testing/index.ts'
 import { Application, TOPICS } from './application.ts'
 import { History, type Process } from './history.ts'
-import { pick, type Plan, randomStream } from './plan.ts'
+import { HORIZON_MS, pick, type Plan, randomStream } from './plan.ts'
+import { committed, type Holdings } from './state/ledger.ts'
 
 /** A deliberate fault in every node, to show that a checker notices it. */
 export interface Sabotage {
@@ -16,8 +18,46 @@ export interface Sabotage {
   readonly tamper?: (node: HearsayNode, net: VirtualNetwork) => void
 }
 
+/** A bug that one checker must catch, in a run that passes without the bug. */
+export interface PlantedBug extends Sabotage {
+  readonly checker: string
+  readonly plan: Plan
+}
+
+/** What a fault works with. */
+export interface FaultContext {
+  readonly cluster: Cluster
+  readonly random: () => number
+  /** Waits for the duration of the fault. */
+  readonly wait: () => Promise<void>
+  /** Stops the workload until the returned function is called, or the round ends. */
+  readonly silence: () => () => void
+}
+
+/** Applies a fault and undoes it. Resolves to false if there was no node to apply it to. */
+export type Injector = (context: FaultContext) => Promise<boolean>
+
+/** A disk, and the writes that it is known to have had at a time. */
+export interface Backup {
+  readonly disk: MemoryDisk
+  readonly holdings: Holdings
+  readonly at: number
+}
+
+/** How to start a node. By default, it joins some live nodes, and has the right time. */
+export interface StartOptions {
+  readonly join?: readonly string[]
+  readonly backup?: Backup
+  readonly clockErrorMs?: number
+}
+
+/** The ways in which a process can end. */
+export const ENDINGS = ['crash', 'power cut', 'leave'] as const
+
 const KEY = new Uint8Array(16).fill(7)
 const SEED_COUNT = 3
+/** The most writes that a node makes in the instant before it ends. */
+const MAX_LAST_WRITES = 6
 /** The wall clocks at the start of a run, so that no jump takes one back before 1970. */
 const START_DATE = Date.UTC(2026, 0, 1)
 
@@ -30,13 +70,17 @@ export class Cluster {
   readonly #applications: Application[] = []
   /** The applications that a fault is working on, which other faults leave alone. */
   readonly #reserved = new Set<Application>()
+  readonly #lastWrites: () => number
   #names = 0
+  /** The number of clocks that are wrong by more than the tombstone horizon. */
+  #farClocks = 0
 
   constructor(plan: Plan, sabotage: Sabotage) {
     const { seed, latencyMs, mtu } = plan
     this.net = virtualNetwork({ seed, latency: latencyMs, jitterMs: latencyMs / 2, ...(mtu && { mtu }) })
     this.#plan = plan
     this.#sabotage = sabotage
+    this.#lastWrites = randomStream(seed, 'last writes')
   }
 
   /** The applications that no fault has ended. */
@@ -69,30 +113,66 @@ export class Cluster {
   }
 
   /** Starts a node with a new name on a new machine. */
-  add(random: () => number): Promise<Application> {
-    return this.#start(random, this.#seeds(random), (options) =>
-      this.net.createNode({ ...options, name: this.#name() }),
-    )
+  add(random: () => number, start: StartOptions = {}): Promise<Application> {
+    return this.#start(random, start, (options) => this.net.createNode({ ...options, name: this.#name() }))
   }
 
   /** Starts an ended node again, with its snapshot. After a crash, it sometimes has only that snapshot to go by. */
-  restart({ node, process }: Application, random: () => number): Promise<Application> {
-    const seeds = process.end?.how === 'crash' && randomInt(random, 3) === 0 ? [] : this.#seeds(random)
-    return this.#start(random, seeds, (options) => this.net.restart(node, options), process)
+  restart({ node, process }: Application, random: () => number, start: StartOptions = {}): Promise<Application> {
+    const hasSeeds = process.end?.how !== 'crash' || randomInt(random, 3) > 0
+    const at = process.end?.at ?? this.net.now
+    const backup = { disk: this.net.disk(node), holdings: committed(process, at), at }
+    const defaults = { backup, ...(!hasSeeds && { join: [] }) }
+    return this.#start(random, { ...defaults, ...start }, (options) => this.net.restart(node, options), process)
+  }
+
+  /** Copies the disk of a running node. */
+  backUp({ node, process }: Application): Backup {
+    const at = this.net.now
+    return { disk: this.net.disk(node).clone(), holdings: committed(process, at), at }
+  }
+
+  /** Makes a node's clock wrong. The returned function corrects it, given the node that runs on the machine by then. */
+  setClock(victim: Application, errorMs: number): (current: Application) => void {
+    const { ledger, processes } = this.history
+    const { startedAt } = this.history.roundAt(this.net.now)
+    const farClocks = Math.abs(errorMs) >= HORIZON_MS ? 1 : 0
+    this.net.jumpClock(victim.node, errorMs)
+    victim.state.clockErrorMs = errorMs
+    ledger.hadSkew = true
+    this.#farClocks += farClocks
+    if (farClocks > 0) for (const process of this.history.live) process.mayQuarantine = true
+    return (current) => {
+      this.net.jumpClock(current.node, -errorMs)
+      current.state.clockErrorMs = 0
+      this.#farClocks -= farClocks
+      // A value has expired for good if it did so on this node, while no other node had it.
+      const hasAnyEnded = processes.some(({ end }) => end !== undefined && end.at >= startedAt)
+      for (const write of ledger.writes) {
+        const mayBeOnlyCopy = hasAnyEnded || write.writer === victim.process
+        if (mayBeOnlyCopy && write.mayExpireAt <= this.net.now + errorMs) write.mayExpireAt = 0
+      }
+    }
   }
 
   /** Replaces an ended node with one that has an empty disk. */
   replace({ node }: Application, keep: 'name' | 'address' | 'nothing', random: () => number): Promise<Application> {
     const identity = { name: keep === 'name' ? node.name : this.#name(), keepAddress: keep === 'address' }
-    return this.#start(random, this.#seeds(random), (options) => this.net.replace(node, { ...options, ...identity }))
+    return this.#start(random, {}, (options) => this.net.replace(node, { ...options, ...identity }))
   }
 
   /** Ends a node. The promise resolves when its process has exited. */
   async stop(application: Application, how: NonNullable<Process['end']>['how']): Promise<void> {
+    const { ledger } = this.history
+    for (const { node, state } of this.live) if (!node.isClosed) state.inspect()
+    const random = this.#lastWrites
+    for (let left = randomInt(random, MAX_LAST_WRITES + 1); left > 0; left--) application.state.act(random)
+    ledger.end(application.process)
     if (how === 'leave') return application.leave()
     application.process.end = { how, at: this.net.now }
     if (how === 'crash') this.net.crash(application.node)
     else this.net.cutPower(application.node)
+    ledger.excuseUnshared()
   }
 
   /**
@@ -111,17 +191,29 @@ export class Cluster {
 
   async #start(
     random: () => number,
-    join: readonly string[],
+    { join = this.#seeds(random), backup, clockErrorMs = 0 }: StartOptions,
     create: (options: VirtualNodeOptions) => Promise<HearsayNode>,
     predecessor?: Process,
   ): Promise<Application> {
-    const { isEncrypted, hasReplicas } = this.#plan
-    const options = { join, snapshot: 'snapshot', tags: { version: '0' }, clockOffsetMs: START_DATE }
-    const node = await create({ ...options, ...(isEncrypted && { key: KEY }), ...this.#sabotage.options })
+    const { isEncrypted, workload, regions } = this.#plan
+    const node = await create({
+      join,
+      snapshot: 'snapshot',
+      tags: { version: '0' },
+      clockOffsetMs: START_DATE + clockErrorMs,
+      disk: backup?.disk,
+      ...(isEncrypted && { key: KEY }),
+      ...(regions > 1 && { region: `region-${randomInt(random, regions)}` }),
+      ...this.#sabotage.options,
+    })
     this.#sabotage.tamper?.(node, this.net)
     const application = new Application(this.net, this.history, node, join, predecessor)
-    for (const topic of TOPICS) if (randomInt(random, 4) > 0) application.subscribe(topic)
-    if (hasReplicas) await application.openReplicas()
+    const { process, state } = application
+    for (const [write, since] of backup?.holdings ?? []) process.holdings.set(write, since)
+    process.mayQuarantine = this.#farClocks > 0 || this.net.now - (backup?.at ?? this.net.now) >= HORIZON_MS
+    state.clockErrorMs = clockErrorMs
+    if (workload !== 'state') for (const topic of TOPICS) if (randomInt(random, 4) > 0) application.subscribe(topic)
+    await state.open(this.#plan)
     this.#applications.push(application)
     return application
   }

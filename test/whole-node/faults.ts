@@ -1,29 +1,18 @@
 import { randomInt, sampleItems } from '../../packages/hearsay/src/base/rng.ts'
 import { type Application, JOBS, TOPICS } from './application.ts'
-import type { Cluster } from './cluster.ts'
+import { type Cluster, ENDINGS, type FaultContext, type Injector } from './cluster.ts'
 import { BROADCASTS } from './history.ts'
 import { type FaultKind, HOUR, MINUTE, pick, SECOND } from './plan.ts'
+import { STATE_INJECTORS } from './state/faults.ts'
 
-/** What a fault works with. */
-export interface FaultContext {
-  readonly cluster: Cluster
-  readonly random: () => number
-  /** Waits for the duration of the fault. */
-  readonly wait: () => Promise<void>
-  /** Stops the workload until the returned function is called, or the round ends. */
-  readonly silence: () => () => void
-}
-
-/** Applies a fault and undoes it. Resolves to false if there was no node to apply it to. */
-type Injector = (context: FaultContext) => Promise<boolean>
-
-const ENDINGS = ['crash', 'power cut', 'leave'] as const
 /** Longer than connections stay open while idle. */
 const IDLE_MS = 75 * SECOND
 const BURST = 40
 
 /** How each kind of fault is applied. */
 export const INJECTORS: Readonly<Record<FaultKind, Injector>> = {
+  ...STATE_INJECTORS,
+
   partition: (context) => split(context, 'partition'),
   'one-way partition': (context) => split(context, 'partitionOneWay'),
 
@@ -121,11 +110,9 @@ export const INJECTORS: Readonly<Record<FaultKind, Injector>> = {
     cluster.withVictims(1, random, async (victims) => {
       const victim = victims[0] as Application
       const ms = pick([-1, 1], random) * pick([20 * SECOND, 5 * MINUTE, 26 * HOUR], random)
-      cluster.net.jumpClock(victim.node, ms)
-      victim.isClockAhead = ms > MINUTE
+      const correct = cluster.setClock(victim, ms)
       await wait()
-      cluster.net.jumpClock(victim.node, -ms)
-      victim.isClockAhead = false
+      correct(victim)
     }),
 }
 

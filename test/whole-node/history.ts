@@ -1,4 +1,14 @@
+import type { UnconfirmedState } from '../../packages/hearsay/src/index.ts'
 import type { Fault } from './plan.ts'
+import { type Holder, Ledger, type Reading } from './state/ledger.ts'
+
+/** Judges one documented guarantee, from the history alone. */
+export interface Checker {
+  readonly name: string
+  /** For a guarantee that holds eventually, the time allowed after the faults have ended. */
+  readonly withinMs?: number
+  violations(history: History): Iterable<string>
+}
 
 /** The name under which broadcasts are recorded, as a topic. */
 export const BROADCASTS = ''
@@ -67,18 +77,51 @@ export interface Published {
 export interface View {
   readonly isClosed: boolean
   readonly members: readonly SeenMember[]
-  readonly replicas: Replicas | undefined
+  readonly state: StateView | undefined
 }
 
-export interface Replicas {
-  readonly store: Readonly<Record<string, string>>
-  readonly counter: number
-  readonly set: readonly string[]
+/** The replicated state of a process, by name. */
+export interface StateView {
+  readonly at: number
+  readonly stores: ReadonlyMap<string, Reading>
+  readonly crdts: ReadonlyMap<string, Reading>
+  readonly escrows: ReadonlyMap<string, number>
+  readonly aggregate: Readonly<Record<'nodes' | 'sum' | 'mean' | 'min' | 'max', number | undefined>> | undefined
+}
+
+/** A completed `leave()`. */
+export interface Leave {
+  readonly at: number
+  readonly unconfirmed: readonly UnconfirmedState[]
+  /** The members and seeds whose replicas were ready when `leave()` was called. */
+  readonly readyPeers: readonly Process[]
+}
+
+export interface Payload {
+  readonly id: string
+  readonly bytes: Buffer
+  readonly holders: Process[]
+}
+
+export interface Fetch {
+  readonly process: Process
+  /** The processes that had the payload at the start. */
+  readonly holders: readonly Process[]
+  readonly startedAt: number
+  result: { readonly is: 'intact' | 'damaged' | 'unavailable'; readonly at: number } | undefined
+}
+
+/** A call at or over a limit. */
+export interface LimitTrial {
+  readonly what: string
+  /** The limit, if the call was over it. */
+  readonly exceeded: number | undefined
+  readonly error: string | undefined
+  readonly hadEffect: boolean
 }
 
 /** One node, from its start to its end. */
-export interface Process {
-  readonly name: string
+export interface Process extends Holder {
   readonly instance: string
   readonly address: string
   readonly startedAt: number
@@ -87,14 +130,17 @@ export interface Process {
   readonly memberEvents: MemberEvent[]
   readonly userEvents: Arrival[]
   readonly queries: Arrival[]
-  /** What it added to the replicated set. It incremented the replicated counter for each. */
-  readonly added: string[]
+  /** The value of its gauge. */
+  readonly load: number
+  /** Whether `ready()` has resolved for all its stores and CRDTs. */
+  isSynced: boolean
   /** Its `version` tag, which only increases. */
   version: number
   /** When the cluster first recovered from a round with this process in it. */
   settledAt: number | undefined
   /** For a graceful leave, `at` is when `leave()` was called. */
   end: { readonly how: 'crash' | 'power cut' | 'leave'; readonly at: number } | undefined
+  leave: Leave | undefined
   view: View | undefined
 }
 
@@ -123,8 +169,16 @@ export class History {
   readonly published: Published[] = []
   readonly userEvents: { readonly ltime: number; readonly at: number }[] = []
   readonly queries: { readonly only: string | undefined; readonly responders: string[] }[] = []
-  /** The values that were written to each key of the store. */
-  readonly writes: Map<string, Set<string>> = new Map()
+  readonly ledger: Ledger = new Ledger()
+  /** The writes for two replicas that timed out. */
+  readonly timeouts: { readonly process: Process; readonly startedAt: number; readonly at: number }[] = []
+  /** The additions to, and the granted sales from, each escrow counter. */
+  readonly sales: { readonly name: string; readonly added: number; readonly sold: number }[] = []
+  /** Whether the nodes have had time to sell everything. */
+  isSoldOut = false
+  readonly payloads: Payload[] = []
+  readonly fetches: Fetch[] = []
+  readonly limits: LimitTrial[] = []
   readonly calls: Call[] = []
   readonly errors: { readonly process: Process; readonly text: string }[] = []
 

@@ -3,12 +3,15 @@ import { namedSeed, randomFloat, randomInt, Rng } from '../../packages/hearsay/s
 export const SECOND = 1000
 export const MINUTE = 60_000
 export const HOUR = 3_600_000
+export const DAY = 86_400_000
+/** How long a store remembers a deletion, according to the documentation. */
+export const HORIZON_MS: number = 31 * DAY
 
 /** The faults that make nodes unreachable for a time, without ending any process. */
 export const ABSENCES = ['partition', 'one-way partition', 'pause'] as const
 
-/** The faults that a round can contain. */
-export const FAULT_KINDS = [
+/** The faults of a run with messages. */
+const MESSAGE_FAULTS = [
   'partition',
   'one-way partition',
   'pause',
@@ -28,7 +31,16 @@ export const FAULT_KINDS = [
   'clock jump',
 ] as const
 
-export type FaultKind = (typeof FAULT_KINDS)[number]
+/** The faults that consist of several steps, and have a round to themselves. */
+const SCENARIOS = ['limits', 'restored backup', 'long downtime', 'long isolation', 'shutdown'] as const
+/** The other faults that only a run with state has. */
+const STATE_FAULTS = ['deploys', 'short jobs', 'wrong clock', 'lost disks'] as const
+
+export type StateFaultKind = (typeof SCENARIOS | typeof STATE_FAULTS)[number]
+export type FaultKind = (typeof MESSAGE_FAULTS)[number] | StateFaultKind
+
+/** The faults that a round can contain. */
+export const FAULT_KINDS: readonly FaultKind[] = [...MESSAGE_FAULTS, ...STATE_FAULTS, ...SCENARIOS]
 
 /** One fault. Its victims are chosen when it starts, from its own `seed`, so removing another fault changes little. */
 export interface Fault {
@@ -51,8 +63,14 @@ export interface Plan {
   readonly latencyMs: number
   readonly mtu: number | undefined
   readonly isEncrypted: boolean
-  /** Whether the nodes open a store and CRDTs. Their anti-entropy keeps connections warm, and triples the cost. */
-  readonly hasReplicas: boolean
+  /**
+   * What the applications do. `'mixed'` adds a store and two CRDTs to the messages: their anti-entropy keeps connections
+   * warm, and triples the cost. `'state'` uses every kind of replicated state, and payloads.
+   */
+  readonly workload: 'messages' | 'mixed' | 'state'
+  /** Whether the nodes have a gauge. Each round then takes a minute longer. */
+  readonly hasGauges: boolean
+  readonly regions: number
   readonly faults: readonly Fault[]
 }
 
@@ -70,6 +88,28 @@ const MAX_NODE_MS = 30 * MINUTE
 /** One in this many seeds runs every second of a partition of more than a day. */
 const FULL_DAY_EVERY = 300
 const FULL_DAY_SEED = 20
+/** One in this many seeds is a run with state. */
+const STATE_EVERY = 4
+/** Durations on both sides of reaping (24 h) and the tombstone horizon. */
+const SCENARIO_MS = [10 * SECOND, 2 * DAY, 26 * DAY, 35 * DAY, 35 * DAY, 70 * DAY, 200 * DAY]
+/** The faults that can overlap in a run with state, and that end no process without `leave()`. */
+const GRACEFUL_FAULTS: readonly FaultKind[] = [
+  'deploys',
+  'deploys',
+  'short jobs',
+  'wrong clock',
+  'rolling replacement',
+  'graceful leave',
+  'late joiner',
+]
+const ROUGH_FAULTS: readonly FaultKind[] = [
+  ...ABSENCES,
+  'packet loss',
+  'crash',
+  'power cut',
+  'lost disks',
+  'mass scale-down',
+]
 
 /** Returns a random item. */
 export function pick<T>(items: readonly T[], random: () => number): T {
@@ -84,6 +124,7 @@ export function randomStream(seed: number, name: string): () => number {
 
 /** Returns the plan of a seed. Most clusters are small, because they are cheap and lose a larger share to each fault. */
 export function planOf(seed: number): Plan {
+  if (seed % STATE_EVERY === STATE_EVERY - 1) return statePlanOf(seed)
   const random = randomStream(seed, 'plan')
   const oneIn = (count: number): boolean => randomInt(random, count) === 0
   const nodes = oneIn(12) ? pick([13, 16, 19, 23, 27, 30], random) : pick([3, 3, 3, 4, 4, 5, 5, 6, 7, 9], random)
@@ -93,19 +134,63 @@ export function planOf(seed: number): Plan {
     latencyMs: pick([0.2, 1, 1, 5, 20], random),
     mtu: oneIn(5) ? pick([1000, 1280], random) : undefined,
     isEncrypted: oneIn(4),
-    hasReplicas: oneIn(3),
-  }
+    workload: oneIn(3) ? 'mixed' : 'messages',
+    hasGauges: false,
+    regions: 1,
+  } as const
   if (seed % FULL_DAY_EVERY === FULL_DAY_SEED) {
     const day = { round: 0, afterMs: 0, durationMs: 25 * HOUR, isFastForwarded: false, seed }
-    return { ...plan, nodes: 3, isEncrypted: false, hasReplicas: false, faults: [{ kind: 'partition', ...day }] }
+    return { ...plan, nodes: 3, isEncrypted: false, workload: 'messages', faults: [{ kind: 'partition', ...day }] }
   }
   const rounds = nodes > 9 ? 1 : nodes > 5 ? 2 : 3
   return { ...plan, faults: Array.from({ length: rounds }, (_, round) => roundOf(round, nodes, random)).flat() }
 }
 
+/** Returns a small plan with one fault. */
+export function planWith(kind: FaultKind, seconds: number, changes: Partial<Plan> = {}): Plan {
+  const durationMs = seconds * SECOND
+  const faults = [{ kind, round: 0, afterMs: SECOND, durationMs, isFastForwarded: durationMs > HOUR, seed: 1 }]
+  const network = { nodes: 3, latencyMs: 1, mtu: undefined, isEncrypted: false, regions: 1 }
+  return { seed: 1, ...network, workload: 'messages', hasGauges: false, faults, ...changes }
+}
+
+/** A third of these runs has only graceful faults, after which all stock must be sellable. */
+function statePlanOf(seed: number): Plan {
+  const random = randomStream(seed, 'plan')
+  const isGraceful = randomInt(random, 3) === 0
+  return {
+    seed,
+    nodes: pick([2, 3, 3, 3, 4, 4, 5, 7], random),
+    latencyMs: pick([0.2, 1, 1, 5, 20], random),
+    mtu: undefined,
+    isEncrypted: randomInt(random, 8) === 0,
+    workload: 'state',
+    hasGauges: randomInt(random, 5) === 0,
+    regions: pick([1, 1, 2, 3], random),
+    faults: [0, 1, 2].flatMap((round) => stateRoundOf(round, isGraceful, random)),
+  }
+}
+
+function stateRoundOf(round: number, isGraceful: boolean, random: () => number): Fault[] {
+  const fault = (kind: FaultKind, durations: readonly number[]): Fault => {
+    const durationMs = Math.round(pick(durations, random) * (0.92 + 0.16 * randomFloat(random)))
+    const afterMs = randomInt(random, 5 * SECOND)
+    return { kind, round, afterMs, durationMs, isFastForwarded: durationMs > HOUR, seed: random() }
+  }
+  if (randomInt(random, isGraceful ? 4 : 2) === 0) {
+    const kinds = isGraceful ? (['limits', 'long isolation'] as const) : [...SCENARIOS, 'long downtime' as const]
+    const kind = pick([...kinds, 'wrong clock' as const], random)
+    return [fault(kind, kind === 'limits' ? [0] : SCENARIO_MS)]
+  }
+  return Array.from({ length: pick([1, 2, 2, 3], random) }, () => {
+    const kinds = isGraceful || randomInt(random, 2) === 0 ? GRACEFUL_FAULTS : ROUGH_FAULTS
+    return fault(pick(kinds, random), SHORT_MS.slice(0, 5))
+  })
+}
+
 function roundOf(round: number, nodes: number, random: () => number): Fault[] {
   return Array.from({ length: pick([1, 1, 2, 2, 3], random) }, (_, i) => {
-    const kind = pick(i === 0 && randomInt(random, 2) === 0 ? ABSENCES : FAULT_KINDS, random)
+    const kind = pick(i === 0 && randomInt(random, 2) === 0 ? ABSENCES : MESSAGE_FAULTS, random)
     const isLong = i === 0 && LONG_KINDS.has(kind) && randomInt(random, 3) === 0
     const durationMs = Math.round(pick(isLong ? LONG_MS : SHORT_MS, random) * (0.92 + 0.16 * randomFloat(random)))
     const afterMs = randomInt(random, i === 0 ? 3 * SECOND : 30 * SECOND)

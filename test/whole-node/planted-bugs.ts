@@ -1,26 +1,15 @@
 import type { EventEmitter } from 'node:events'
 import type { HearsayNode, TopicMessage } from '../../packages/hearsay/src/index.ts'
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
-import type { Sabotage } from './cluster.ts'
+import type { PlantedBug } from './cluster.ts'
 import type { Gap } from './history.ts'
-import { type FaultKind, type Plan, SECOND } from './plan.ts'
-
-/** A bug that one checker must catch, in a run that passes without the bug. */
-export interface PlantedBug extends Sabotage {
-  readonly checker: string
-  readonly plan: Plan
-}
-
-function planWith(kind: FaultKind, seconds: number, hasReplicas = false): Plan {
-  const fault = { kind, round: 0, afterMs: SECOND, durationMs: seconds * SECOND, isFastForwarded: false, seed: 1 }
-  return { seed: 1, nodes: 3, latencyMs: 1, mtu: undefined, isEncrypted: false, hasReplicas, faults: [fault] }
-}
+import { planWith, SECOND } from './plan.ts'
+import { STATE_BUGS } from './state/planted-bugs.ts'
 
 const SHORT_PARTITION = planWith('partition', 40)
 const LONG_PARTITION = planWith('partition', 100)
 const RESTART = planWith('graceful leave', 5)
 const LATE_SUBSCRIBER = planWith('late subscriber', 10)
-const REPLICAS = planWith('partition', 10, true)
 
 type Listener<T> = (value: T) => void
 type Wrapper<T> = (listener: Listener<T>) => Listener<T>
@@ -58,12 +47,6 @@ function delay(net: VirtualNetwork, ms: number, matches: (message: TopicMessage)
   return (listener) => (message) => (matches(message) ? net.setTimeout(() => listener(message), ms) : listener(message))
 }
 
-/** Gives each node its own store or CRDT, which no other node opens. */
-function isolate(node: HearsayNode, method: 'store' | 'crdt'): void {
-  const open = node[method].bind(node) as (name: string, ...rest: unknown[]) => unknown
-  Object.assign(node, { [method]: (name: string, ...rest: unknown[]) => open(`${name}-${node.name}`, ...rest) })
-}
-
 /** One bug for each checker. Each is a bad setting, or a wrapper that changes what the node does. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   { checker: 'member lists converge', plan: SHORT_PARTITION, tamper: (node) => Object.assign(node, { setTags() {} }) },
@@ -71,7 +54,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     checker: 'a graceful leave is no failure',
     plan: planWith('graceful leave', 30),
-    tamper: (node) => Object.assign(node, { leave: () => node.close() }),
+    tamper: (node) => Object.assign(node, { leave: () => node.close().then(() => ({ unconfirmed: [] })) }),
   },
   {
     checker: 'user events arrive at most once',
@@ -133,8 +116,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       })
     },
   },
-  { checker: 'stores converge', plan: REPLICAS, tamper: (node) => isolate(node, 'store') },
-  { checker: 'CRDTs converge', plan: REPLICAS, tamper: (node) => isolate(node, 'crdt') },
+  ...STATE_BUGS,
   { checker: 'no errors', plan: SHORT_PARTITION, tamper: (node) => node.once('fail', () => void node.close()) },
   {
     checker: 'every promise settles',

@@ -1,11 +1,11 @@
 import { randomInt, sampleItems } from '../../packages/hearsay/src/base/rng.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { TOPICS } from './application.ts'
-import { type Checker, CHECKERS } from './checkers.ts'
+import { CHECKERS } from './checkers.ts'
 import { Cluster, type Sabotage, startCluster } from './cluster.ts'
 import { INJECTORS } from './faults.ts'
-import { BROADCASTS, type History, type Round } from './history.ts'
-import { type Fault, MINUTE, pick, type Plan, randomStream, SECOND } from './plan.ts'
+import { BROADCASTS, type Checker, type History, type Round } from './history.ts'
+import { DAY, type Fault, MINUTE, pick, type Plan, randomStream, SECOND } from './plan.ts'
 
 /** A broken guarantee. */
 export interface Violation {
@@ -26,6 +26,13 @@ export interface Outcome extends RunOutcome {
   readonly lostGaps: number
   readonly unconfirmedGaps: number
   readonly slowGaps: number
+  readonly writes: number
+  readonly excusedWrites: number
+  readonly quarantinedWrites: number
+  readonly unconfirmedLeaves: number
+  readonly soldUnits: number
+  readonly fetches: number
+  readonly virtualDays: number
 }
 
 /** The mean time between two actions of the workload. Long rounds slow it down to this number of actions. */
@@ -37,6 +44,9 @@ const INSPECTION_MS = 2 * SECOND
 /** What is run in full before and after a fast-forward, for failure detection and for the timers that became due. */
 const LEAD_IN_MS = 40 * SECOND
 const LEAD_OUT_MS = 20 * SECOND
+/** A longer fast-forward is interrupted, so that the running nodes stay in touch, and the workload goes on. */
+const MAX_SKIP_MS = 8 * DAY
+const INTERRUPTION_MS = 3 * SECOND
 /** How long a run continues after its last round, so that a state exchange can still cause a duplicate. */
 const TAIL_MS = 30 * SECOND
 /** How much longer than planned the faults of a round may take, before one counts as stuck. */
@@ -79,7 +89,11 @@ class Run {
         )
         if (this.#violations.length > 0) return
       }
-      await this.cluster.net.advance(TAIL_MS)
+      for (let ms = 0; ms < TAIL_MS; ms += SECOND) {
+        for (const { state } of this.cluster.running) state.sellAll()
+        await this.cluster.net.advance(SECOND)
+      }
+      this.#history.isSoldOut = true
       await this.#judge(this.cluster.net.now)
     } catch (error) {
       this.#violations.push({ checker: 'no errors', text: (error as Error).stack ?? String(error) })
@@ -90,6 +104,7 @@ class Run {
     const received = this.#history.subscriptions.flatMap((subscription) => subscription.received)
     const gaps = (reason: string): number => received.filter(({ gap }) => gap?.reason === reason).length
     const violations = this.#violations
+    const { ledger, processes, sales, fetches } = this.#history
     return {
       plan: this.#plan,
       nodes: this.#plan.nodes,
@@ -103,6 +118,13 @@ class Run {
       lostGaps: gaps('lost'),
       unconfirmedGaps: gaps('unconfirmed'),
       slowGaps: gaps('slow'),
+      writes: ledger.writes.length,
+      excusedWrites: ledger.writes.filter(({ isExcused }) => isExcused).length,
+      quarantinedWrites: ledger.writes.filter(({ wasQuarantined }) => wasQuarantined).length,
+      unconfirmedLeaves: processes.filter(({ leave }) => leave !== undefined && leave.unconfirmed.length > 0).length,
+      soldUnits: sales.reduce((sum, { sold }) => sum + sold, 0),
+      fetches: fetches.filter(({ result }) => result?.is === 'intact').length,
+      virtualDays: Math.floor(this.cluster.net.now / DAY),
     }
   }
 
@@ -117,7 +139,7 @@ class Run {
     await this.#injectAll(faults)
     round.healedAt = net.now
     this.cluster.joinSeparateGroups()
-    if (this.#silences === 0) {
+    if (this.#silences === 0 && this.#plan.workload !== 'state') {
       for (const publisher of sampleItems(this.cluster.running, 4, random)) {
         void publisher.publish(pick([...TOPICS, BROADCASTS], random))
       }
@@ -125,14 +147,30 @@ class Run {
     await net.advance(AFTERMATH_MS)
     stopWorkload()
     await this.#judge(round.healedAt)
+    if (this.#violations.length > 0) return
+    await this.#emptyQuarantines(random)
+    this.#history.ledger.settle(net.now)
     for (const process of this.#history.live) process.settledAt ??= net.now
+  }
+
+  /** Only one node restores values, and it goes last, so that a restored value is never mistaken for a quarantined one. */
+  async #emptyQuarantines(random: () => number): Promise<void> {
+    const affected = this.cluster.running.filter(({ process }) =>
+      [...(process.view?.state?.stores.values() ?? [])].some(({ quarantined }) => quarantined?.size !== 0),
+    )
+    for (const each of affected) each.state.emptyQuarantines(each === affected.at(-1) ? random : undefined)
+    if (affected.length > 0) await this.#judge(this.cluster.net.now)
   }
 
   #startWorkload(meanMs: number, random: () => number): () => void {
     const { net } = this.cluster
     const tick = (): void => {
       const { running } = this.cluster
-      if (this.#silences === 0 && this.#skip === undefined && running.length > 0) pick(running, random).act(random)
+      if (this.#silences === 0 && this.#skip === undefined && running.length > 0) {
+        const application = pick(running, random)
+        const actor = this.#plan.workload === 'state' ? application.state : application
+        actor.act(random)
+      }
       cancel = net.setTimeout(tick, this.#skip?.ms ?? randomInt(random, Math.ceil(2 * meanMs)))
     }
     let cancel = net.setTimeout(tick, 0)
@@ -177,9 +215,14 @@ class Run {
     const endAt = net.now + durationMs
     await net.sleep(LEAD_IN_MS)
     while (this.#activeFaults > 1) await net.sleep(SECOND)
-    await new Promise<void>((onDone) => {
-      this.#skip = { ms: Math.max(SECOND, endAt - LEAD_OUT_MS - net.now), onDone }
-    })
+    for (;;) {
+      const restMs = Math.max(SECOND, endAt - LEAD_OUT_MS - net.now)
+      await new Promise<void>((onDone) => {
+        this.#skip = { ms: Math.min(restMs, MAX_SKIP_MS), onDone }
+      })
+      if (restMs <= MAX_SKIP_MS) break
+      await net.sleep(INTERRUPTION_MS)
+    }
     await net.sleep(LEAD_OUT_MS)
   }
 
