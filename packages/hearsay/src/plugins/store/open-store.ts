@@ -176,11 +176,13 @@ export class OpenStore<T> {
   async catchUp(): Promise<void> {
     await this.context.node.ready
     if (this.#isClosed) return
+    if (this.#failure !== undefined) throw this.#failure
     await new Promise<void>((resolve) => this.context.run(() => this.multiplexed.catchUp(resolve)))
   }
 
-  /** @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_UNAVAILABLE`. */
+  /** @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_FILE` or `ERR_UNAVAILABLE`. */
   async compare(member: string): Promise<StoreDifference> {
+    if (this.#failure !== undefined) throw this.#failure
     const { context } = this
     const peer = context.membership.peerOf(member)
     if (peer === undefined || peer === context.membership.self) throw badOption(`no other member is named "${member}"`)
@@ -192,12 +194,14 @@ export class OpenStore<T> {
     throw new HearsayError('ERR_UNAVAILABLE', message)
   }
 
-  /** Rejects all pending and future writes after a storage failure. */
+  /** Rejects all pending and future writes and syncs after a storage failure. */
   fail(error: Error): void {
     this.#failure = new HearsayError('ERR_FILE', `store "${this.name}" cannot be written: ${error.message}`, {
       cause: error,
     })
     this.#rejectUnflushed(this.#failure)
+    this.pending.rejectAll(this.#failure)
+    this.context.run(() => this.multiplexed.onStorageFailure())
     this.#stopHandover()
   }
 

@@ -176,6 +176,27 @@ describe('ReplicatedStore', () => {
     await expect(store.set('key', 'again')).rejects.toThrow('store "x" cannot be written')
   })
 
+  it('does not hold up its peers after a storage failure, and still receives their writes', async () => {
+    const net = virtualNetwork()
+    const nodes = await net.createCluster(3, { partition: { expected: 3 } })
+    const [a, b, c] = nodes as [HearsayNode, HearsayNode, HearsayNode]
+    await net.until(() => nodes.every(({ partition }) => partition?.view.quorumStatus === 'majority'))
+    const failed = await a.store('x', { durable: '/x' })
+    await net.settle(failed.ready())
+    net.disk(a).fill()
+    await expect(net.settle(failed.set('key', 'value'))).rejects.toMatchObject({ code: 'ERR_FILE' })
+    const [one, two] = [await b.store('x'), await c.store('x')]
+    await net.settle(Promise.all([one.ready(), two.ready()]), 10_000)
+    await one.set('pushed', 'value')
+    await net.until(() => failed.get('pushed') !== undefined, 1000)
+    await expect(failed.ready()).rejects.toMatchObject({ code: 'ERR_FILE' })
+    const outcomes: boolean[] = []
+    b.on('healed', ({ isComplete }) => outcomes.push(isComplete))
+    net.setTimeout(net.partition([a, b], [c]), 20_000)
+    await net.until(() => outcomes.length > 0, 120_000)
+    expect(outcomes).toEqual([true])
+  })
+
   it('keeps concurrent values under the policy "all" until a write replaces them', async () => {
     const net = virtualNetwork()
     const nodes = (await createConnectedCluster(net, 2)) as Pair

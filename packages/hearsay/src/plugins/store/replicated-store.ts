@@ -180,7 +180,7 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
    *
    * @returns How the two replicas differed. Writes that were still in flight may be included.
    * @throws {HearsayError} `ERR_BAD_OPTION` if the member is unknown; `ERR_UNAVAILABLE` if it does not respond;
-   *   `ERR_ABORTED`; `ERR_CLOSED`.
+   *   `ERR_FILE` after a storage failure; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const { keys } = await store.compare('web-2')
    */
@@ -221,7 +221,7 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
    * Resolves when this node has joined the cluster and synced with a peer, or has found that no peer has the store
    * open.
    *
-   * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_FILE` after a storage failure; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * await store.ready({ signal: AbortSignal.timeout(10_000) })
    */

@@ -26,10 +26,10 @@ export class StoreHealing implements DataRepair {
   readonly #stores: () => readonly MultiplexedStore[]
   #progress = new WeakMap<MultiplexedStore, Map<PeerId, PeerProgress>>()
 
-  /** @param stores - Returns the open stores. */
+  /** @param stores - Returns the open stores. One whose storage has failed is left out, as it is by its peers. */
   constructor(context: Context, stores: () => readonly MultiplexedStore[]) {
     this.#context = context
-    this.#stores = stores
+    this.#stores = () => stores().filter(({ hasFailed }) => !hasFailed)
   }
 
   get progress(): RepairProgress {

@@ -16,6 +16,8 @@ export const REPLICA_STATUS = {
   leaving: 2,
   /** The replica is on disk. */
   durable: 4,
+  /** The replica's storage has failed. It still takes pushes for its readers, but cannot compare or confirm. */
+  failed: 8,
 } as const
 
 /** The maximum number of peers that a {@link StoreHello} lists. */

@@ -97,6 +97,11 @@ export class MultiplexedStore {
     return this.#env.recordsSent
   }
 
+  /** Whether the replica's storage has failed, so that it cannot complete a comparison. */
+  get hasFailed(): boolean {
+    return (this.#status & REPLICA_STATUS.failed) !== 0
+  }
+
   /** Whether the search for peers is over, so that no further replica is expected to appear. */
   isSearchOver(): boolean {
     return this.#search?.isOver === true
@@ -132,6 +137,11 @@ export class MultiplexedStore {
       callback(isConfirmed)
     })
     this.findPeers()
+  }
+
+  /** Tells the peers not to wait for this replica any more. */
+  onStorageFailure(): void {
+    this.#setStatus(this.#status | REPLICA_STATUS.failed)
   }
 
   /** Starts a new search for peers. Must be called when the node has joined its cluster. */

@@ -62,12 +62,12 @@ export class StorePeers implements PeerSampler, RemoteRegions {
     this.#local = local
   }
 
-  /** The peers that are live members, nearest first. */
+  /** The peers that are live members and whose storage works, nearest first. */
   get live(): readonly StorePeer[] {
     return this.#current.live
   }
 
-  /** The live peers in this region. Those in other zones come first, because they acknowledge writes. */
+  /** The peers in this region that get pushes. Those in other zones come first, because they acknowledge writes. */
   get neighbors(): readonly PeerId[] {
     return this.#current.neighbors
   }
@@ -147,7 +147,9 @@ export class StorePeers implements PeerSampler, RemoteRegions {
   }
 
   #survey(): Topology {
-    const live = [...this.#known.values()].filter(({ id }) => this.#members.includes(id))
+    const members = [...this.#known.values()].filter(({ id }) => this.#members.includes(id))
+    const live = members.filter((peer) => hasStatus(peer, 'failed') !== true)
+    const failed = members.filter((peer) => hasStatus(peer, 'failed') === true && this.isNearby(peer))
     live.sort((a, b) => this.#distanceTo(a) - this.#distanceTo(b))
     const nearby = live.filter((peer) => this.isNearby(peer))
     const remote = live.filter((peer) => !this.isNearby(peer))
@@ -159,7 +161,7 @@ export class StorePeers implements PeerSampler, RemoteRegions {
     }
     return {
       live,
-      neighbors: nearby.map(({ id }) => id).reverse(),
+      neighbors: [...failed, ...nearby].map(({ id }) => id).reverse(),
       remotePeers: remote.map(({ id }) => id),
       gateways: [...gateways.values()].map(({ id }) => id),
       isCoordinator: nearby.every((peer) => !isSteady(peer) || this.#rankOf(peer) > this.#local.instance),
