@@ -28,11 +28,9 @@ export interface StoreOutcome extends RunOutcome {
 
 const HEAL_TIMEOUT_MS = 120_000
 const POLL_MS = 250
-/** Time for the last value to expire and the resulting traffic to stop. */
-const QUIET_PERIOD_MS = 20_000
+/** Time for the last value to expire (15 s, by a clock that was 20 s ahead) and the resulting traffic to stop. */
+const QUIET_PERIOD_MS = 38_000
 const QUIET_MS = 10_000
-/** Time for all nodes to process an expiry. */
-const EXPIRY_MS = 2000
 
 /**
  * Runs writes on a random cluster under random faults, then checks convergence and that nothing is lost or resurrected.
@@ -90,9 +88,7 @@ class StoreRun {
     sim.run(QUIET_MS)
     const more = this.#recordsSent() - before
     if (more > 0) return `${more} record messages were sent after convergence`
-    // A value written under a fast clock may expire just now, which each node detects separately.
-    const isEqual = sim.runUntil(() => this.cluster.isEqual, EXPIRY_MS, POLL_MS)
-    return isEqual ? this.#checkRecords() : 'the replicas diverged again'
+    return this.cluster.isEqual ? this.#checkRecords() : 'the replicas diverged again'
   }
 
   readonly #wrap = (env: Env): Env => {
