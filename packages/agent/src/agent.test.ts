@@ -160,7 +160,8 @@ describe('the stores of an agent', () => {
       await expect(start({ ...options, name: 'b' })).rejects.toMatchObject({ code: 'ERR_BUSY' })
       await before.close()
       const after = await start(options)
-      expect(after.node.stores()).toMatchObject([{ name: 'inventory', size: 1 }])
+      const sizes = Object.fromEntries(after.node.stores().map(({ name, size }) => [name, size]))
+      expect(sizes).toEqual({ inventory: 1, '../Other': 1 })
       expect((await after.store('../Other')).get('key')?.text).toBe('../Other')
       expect(readdirSync(parent)).toEqual(['data'])
     } finally {

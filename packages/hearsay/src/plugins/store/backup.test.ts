@@ -189,6 +189,27 @@ describe('store.restore()', () => {
     expect(contents(returned.store.quarantine)).toEqual(quarantined)
   })
 
+  it('does not quarantine the rest of a slow merge because an earlier record has lost', async () => {
+    const cluster = new Cluster()
+    const [source, a] = [await cluster.start(), await cluster.start()]
+    await cluster.write(source, many(1500, 'backup'))
+    await cluster.write(source, { first: 'backup' })
+    const chunks: Uint8Array[] = []
+    await cluster.net.settle(source.store.backup((chunk) => chunks.push(chunk)))
+    await cluster.write(a, { first: 'live', purged: undefined })
+    await cluster.passDays(40)
+    let pauses = 0
+    let resume = (): void => {}
+    const restoring = a.store.restore(async function* () {
+      yield* chunks.slice(0, 2)
+      if (pauses++ > 0) await new Promise<void>((resolve) => (resume = resolve))
+      yield* chunks.slice(2)
+    })
+    await cluster.net.advance(100_000)
+    resume()
+    expect(await cluster.net.settle(restoring)).toMatchObject({ ...NOTHING, restored: 1500, skipped: 1 })
+  })
+
   it('rejects a backup in which any byte is changed or missing, and changes nothing', async () => {
     const cluster = new Cluster()
     const [source, a] = [await cluster.start(), await cluster.start()]
