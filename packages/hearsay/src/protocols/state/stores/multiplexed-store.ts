@@ -200,7 +200,8 @@ export class MultiplexedStore {
   }
 
   onMessage(from: PeerId, message: Addressed | StoreHello): void {
-    const peer = this.peers.get(from) ?? (this.peers.add(from, true) as StorePeer)
+    const peer = this.peers.get(from) ?? this.peers.add(from, true)
+    if (peer === undefined) return
     const hasChanged = peer.status !== message.status
     peer.status = message.status
     if (hasChanged) this.peers.invalidate()
