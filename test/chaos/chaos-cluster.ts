@@ -1,18 +1,26 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { primaryIp, RoutedHosts } from '../nat/routed-hosts.ts'
 import { TestProcess } from '../support/child-process.ts'
 import { builtScript } from '../support/project.ts'
 import { waitUntil } from '../support/wait-until.ts'
-import type { ClientPlan } from './client-process.ts'
-import { type History, readHistory } from './history.ts'
+import { type ClientPlan, COMMANDS } from './client-plan.ts'
+import { type History, monotonicNow, readHistory } from './history.ts'
+import { entriesOf, type StateEntry, stateReader, stateWriter } from './state-history.ts'
 
-/** A running client. Its node is named after its host. */
+/** A client's process. Its node is named after its host. */
 export interface Client {
+  /** Its position among all clients that ever ran. */
+  readonly number: number
   readonly host: number
+  /** The folder with its durable state. */
+  readonly disk: string
   readonly process: TestProcess
 }
+
+/** Where a client starts. By default, it gets the host that has been unused for longest, and an empty disk. */
+export type Placement = Partial<Pick<Client, 'host' | 'disk'>>
 
 const RULESET = `add table ip router
 add chain ip router forward { type filter hook forward priority filter; }
@@ -24,49 +32,74 @@ export class ChaosCluster implements AsyncDisposable {
   readonly running: Client[] = []
   /** How often the clients have emitted each warning. */
   readonly warnings: Map<string, number> = new Map()
-  /** The histories are kept here unless {@link removeHistories} is called. */
+  /** The histories and disks are kept here unless {@link removeFolder} is called. */
   readonly folder: string
+  /** Set it once only graceful leaves will follow. */
+  isDeploying = false
   readonly #network: RoutedHosts
   readonly #seeds: readonly string[]
+  readonly #tombstoneMs: number
   readonly #started: Client[] = []
-  #hostsUsed = 0
+  readonly #freeHosts: Set<number>
+  readonly #recordState: ReturnType<typeof stateWriter>
+  readonly #stateReaders: (() => StateEntry[])[]
+  readonly #stateEntries: StateEntry[] = []
 
-  constructor(hosts: number) {
+  constructor(hosts: number, tombstoneMs: number) {
     this.#network = new RoutedHosts('chaos', hosts, RULESET)
     this.#seeds = Array.from({ length: hosts }, (_, host) => primaryIp(host))
+    this.#freeHosts = new Set(this.#seeds.keys())
+    this.#tombstoneMs = tombstoneMs
     this.folder = mkdtempSync(join(tmpdir(), 'hearsay-chaos-'))
+    const path = join(this.folder, 'state-cluster.jsonl')
+    this.#recordState = stateWriter(path)
+    this.#stateReaders = [stateReader(path)]
   }
 
-  /** Starts a client, by default on an unused host, and waits until it is publishing. */
-  async start(host: number = this.#hostsUsed++): Promise<void> {
-    const number = this.#started.length
-    const plan: ClientPlan = { client: number, name: `n${host}`, seeds: this.#seeds, historyPath: this.#pathOf(number) }
-    const command = [process.execPath, builtScript('test/chaos/client-process.js'), JSON.stringify(plan)]
+  /** Starts a client, and waits until it has synced and is publishing and writing. */
+  async start(placement: Placement = {}): Promise<void> {
     let isReady = false
-    const child = new TestProcess('ip', this.#network.argumentsFor(host, command), {}, (line) => {
-      const [first, code = ''] = line.split(' ')
-      isReady ||= first === 'ready'
-      if (first === 'warning:') this.warnings.set(code, (this.warnings.get(code) ?? 0) + 1)
-    })
-    const client = { host, process: child }
-    this.#started.push(client)
+    const client = this.#spawn(placement, false, () => (isReady = true))
     this.running.push(client)
-    await waitUntil(`n${host} is ready`, () => this.assertRunning() && isReady, { seen: () => child.output })
+    const seen = (): string => client.process.output
+    await waitUntil(`n${client.host} is ready`, () => this.assertRunning() && isReady, { seen })
   }
 
-  /** Stops a client, with SIGTERM for a graceful leave, and waits until it has exited. */
-  async stop(client: Client, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
-    this.assertRunning()
-    this.running.splice(this.running.indexOf(client), 1)
-    const { child } = client.process
-    child.kill(signal)
-    await waitUntil(`n${client.host} has exited`, () => (child.exitCode ?? child.signalCode) !== null)
-    if (signal === 'SIGTERM' && child.exitCode !== 0) throw new Error(`a leave failed: ${client.process.output}`)
+  /** Runs a short job to its end. */
+  async runJob(): Promise<void> {
+    await this.#awaitExit(this.#spawn({}, true), 0)
   }
 
-  /** Sends a signal to all running clients. */
-  signalAll(signal: NodeJS.Signals): void {
-    for (const client of this.running) client.process.signal(signal)
+  /** Makes a client leave, and waits until it has exited. */
+  async leave(client: Client, command: 'leave' | 'leaveInHaste' = 'leave'): Promise<void> {
+    await this.#stop(client, COMMANDS[command], 0)
+  }
+
+  /** Kills a client. `isDiskLost` means that no client will start with the current content of its disk. */
+  async kill(client: Client, isDiskLost: boolean): Promise<void> {
+    await this.#stop(client, 'SIGKILL', null)
+    this.#recordState(client.number, { type: 'killed', isDiskLost })
+  }
+
+  /** Gives a command to some clients, by default to all that are running. */
+  command(command: keyof typeof COMMANDS, clients: readonly Client[] = this.running): void {
+    for (const client of clients) client.process.signal(COMMANDS[command])
+  }
+
+  /** Makes all running clients take a snapshot, and returns the state history that includes it. */
+  async snapshot(): Promise<readonly StateEntry[]> {
+    const requestedAt = monotonicNow()
+    this.command('snapshot')
+    await waitUntil('all clients have taken a snapshot', () => {
+      const snapshots = entriesOf(this.stateHistory(), 'snapshot').filter(({ at }) => at > requestedAt)
+      return this.assertRunning() && this.running.every(({ number }) => snapshots.some(({ client }) => client === number))
+    })
+    return this.stateHistory() // read again, to include every write that a snapshot shows
+  }
+
+  /** Records that all running clients have shown the writes that were acknowledged before `cutoff`. */
+  recordCheckpoint(cutoff: number): void {
+    this.#recordState(-1, { type: 'checkpoint', cutoff })
   }
 
   /** Drops all packets from some clients' hosts to others'. */
@@ -91,18 +124,71 @@ export class ChaosCluster implements AsyncDisposable {
     return true
   }
 
-  /** Reads the histories of all clients that ever ran. */
+  /** Reads the topic histories of all clients that ever ran. */
   histories(): History[] {
     return this.#started.map((_, number) => readHistory(this.#pathOf(number)))
   }
 
-  removeHistories(): void {
+  /** Reads the state histories of all clients that ever ran. The entries of each client are in order. */
+  stateHistory(): readonly StateEntry[] {
+    for (const read of this.#stateReaders) for (const entry of read()) this.#stateEntries.push(entry)
+    return this.#stateEntries
+  }
+
+  /** Kills all clients, and removes their histories and disks. */
+  async removeFolder(): Promise<void> {
+    await Promise.all(this.#started.flatMap(({ process }) => [process.kill(), process.closed]))
     rmSync(this.folder, { recursive: true, force: true })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#started.map((client) => client.process.kill()))
     this.#network[Symbol.dispose]()
+  }
+
+  #spawn(placement: Placement, isJob: boolean, onReady?: () => void): Client {
+    const number = this.#started.length
+    const [freeHost = 0] = this.#freeHosts
+    const { host = freeHost, disk = join(this.folder, `disk-${number}`) } = placement
+    this.#freeHosts.delete(host)
+    mkdirSync(disk, { recursive: true })
+    const plan: ClientPlan = {
+      client: number,
+      name: `n${host}`,
+      seeds: this.#seeds,
+      historyPath: this.#pathOf(number),
+      statePath: join(this.folder, `state-${number}.jsonl`),
+      disk,
+      tombstoneMs: this.#tombstoneMs,
+      isDeploying: this.isDeploying,
+      isJob,
+    }
+    const command = [process.execPath, builtScript('test/chaos/client-process.js'), JSON.stringify(plan)]
+    const child = new TestProcess('ip', this.#network.argumentsFor(host, command), {}, (line) => {
+      const [first, code = ''] = line.split(' ')
+      if (first === 'ready') onReady?.()
+      if (first === 'warning:') this.warnings.set(code, (this.warnings.get(code) ?? 0) + 1)
+      appendFileSync(join(this.folder, 'output.log'), `${monotonicNow()} client ${number} on n${host}: ${line}\n`)
+    })
+    const client = { number, host, disk, process: child }
+    this.#started.push(client)
+    this.#stateReaders.push(stateReader(plan.statePath))
+    return client
+  }
+
+  async #stop(client: Client, signal: NodeJS.Signals, exitCode: number | null): Promise<void> {
+    this.assertRunning()
+    this.running.splice(this.running.indexOf(client), 1)
+    client.process.signal(signal)
+    await this.#awaitExit(client, exitCode)
+  }
+
+  async #awaitExit({ host, process }: Client, exitCode: number | null): Promise<void> {
+    const { child } = process
+    const seen = (): string => process.output
+    await waitUntil(`n${host} has exited`, () => (child.exitCode ?? child.signalCode) !== null, { seen })
+    if (child.exitCode !== exitCode) throw new Error(`n${host} failed: ${process.output}`)
+    this.#freeHosts.add(host)
   }
 
   #pathOf(client: number): string {

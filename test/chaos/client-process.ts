@@ -1,77 +1,51 @@
-// A client for the check `chaos`. It publishes and subscribes on every stream, and records its history.
-// SIGUSR2 publishes on the quiet topic, SIGINT ends the publishing, and SIGTERM leaves the cluster.
-import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode, type TopicGap, type TopicMessage } from '../../packages/hearsay/src/index.ts'
-import { historyWriter, ORDERS, type Stream } from './history.ts'
+// A client for the check `chaos`. It runs the topic and state workloads on one node, and takes commands as signals.
+import { createNode } from '../../packages/hearsay/src/index.ts'
+import { type ClientPlan, COMMANDS } from './client-plan.ts'
+import { historyWriter } from './history.ts'
+import { stateWriter } from './state-history.ts'
+import { StateWorkload } from './state-workload.ts'
+import { TopicWorkload } from './topic-workload.ts'
 
-/** The argument of this process, as JSON. */
-export interface ClientPlan {
-  /** Unique per process, unlike the name of its node. */
-  readonly client: number
-  readonly name: string
-  readonly seeds: readonly string[]
-  readonly historyPath: string
-}
+const DAY_MS = 86_400_000
+/** Long enough for any handover on an overloaded machine. */
+const LEAVE_TIMEOUT_MS = 60_000
+const HASTY_LEAVE_TIMEOUT_MS = 500
 
-const PUBLISH_INTERVAL_MS = 100
-/** Every 50th message is large, so that faults also strike in the middle of a message. */
-const LARGE = { every: 50, bytes: 100_000 }
-
-const { client, name, seeds, historyPath } = JSON.parse(process.argv[2] ?? '') as ClientPlan
-const record = historyWriter(historyPath)
+const plan = JSON.parse(process.argv[2] ?? '') as ClientPlan
+const record = historyWriter(plan.historyPath)
+const recordState = stateWriter(plan.statePath)
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
 
-const payloadOf = (publisher: number, sequence: number): string =>
-  `${publisher} ${sequence} `.repeat(sequence % LARGE.every === 0 ? LARGE.bytes / 8 : 1)
-
-function onMessage(stream: Stream, { text, sequence }: TopicMessage): void {
-  const publisher = Number.parseInt(text, 10)
-  if (text !== payloadOf(publisher, sequence)) throw new Error(`message ${sequence} is corrupt: ${text.slice(0, 50)}`)
-  record({ type: 'delivered', stream, publisher, sequence })
-}
-
-function onGap(stream: Stream, { reason, from, sequence, missed }: TopicGap): void {
-  record({ type: 'gap', stream, reason, from, sequence, missed })
-}
+let clockErrorMs = 0
+const trueNow = Date.now
+Date.now = () => trueNow() + clockErrorMs
 
 // A fixed key is safe here: the namespaces are isolated.
-const node = await createNode({ name, bind: '0.0.0.0', join: seeds, key: new Uint8Array(32).fill(1) })
+const node = await createNode({ name: plan.name, bind: '0.0.0.0', join: plan.seeds, key: new Uint8Array(32).fill(1) })
 node.on('warning', ({ code, message }) => print(`warning: ${code} ${message}`))
 
-/** Subscribes to a stream, and returns a function that publishes the next message. */
-function open(stream: Stream): () => Promise<void> {
-  const topic = stream === 'broadcast' ? undefined : node.topic(stream, { order: ORDERS[stream] })
-  if (topic === undefined) {
-    node.on('broadcast', (message) => onMessage(stream, message)).on('broadcast-gap', (gap) => onGap(stream, gap))
-  } else {
-    topic.on('message', (message) => onMessage(stream, message)).on('gap', (gap) => onGap(stream, gap))
+const openState = (): Promise<StateWorkload> => StateWorkload.open(node, plan, (entry) => recordState(plan.client, entry))
+
+async function serve(): Promise<void> {
+  const topics = new TopicWorkload(node, plan.client, record)
+  const state = await openState()
+  await Promise.all([topics.start(), state.start()])
+  const actions: Record<keyof typeof COMMANDS, () => unknown> = {
+    publishQuietly: topics.publishQuietly,
+    snapshot: () => state.snapshot(),
+    advanceClock: () => (clockErrorMs += DAY_MS),
+    rewindClock: () => (clockErrorMs -= DAY_MS),
+    async finish() {
+      await topics.stop()
+      record({ type: 'finished' })
+      await state.finish()
+    },
+    leave: () => topics.stop().then(() => state.leave(LEAVE_TIMEOUT_MS)),
+    leaveInHaste: () => topics.stop().then(() => state.leave(HASTY_LEAVE_TIMEOUT_MS)),
   }
-  let count = 0
-  return async () => {
-    const sequence = ++count
-    record({ type: 'publishing', stream, sequence })
-    await (topic?.publish(payloadOf(client, sequence)) ?? node.broadcast(payloadOf(client, sequence)))
-    record({ type: 'published', stream, sequence })
-  }
+  for (const [command, action] of Object.entries(actions)) process.on(COMMANDS[command as keyof typeof COMMANDS], action)
+  print('ready')
 }
 
-const publishQuietly = open('quiet')
-const busyStreams = (['ordered', 'causal', 'unordered', 'broadcast'] as const).map(open)
-record({ type: 'subscribed', node: name })
-
-await node.ready
-await publishQuietly()
-const stop = new AbortController()
-const publishing = busyStreams.map(async (publish) => {
-  while (!stop.signal.aborted) await Promise.all([publish(), sleep(PUBLISH_INTERVAL_MS)])
-})
-
-async function stopPublishing(): Promise<void> {
-  stop.abort()
-  await Promise.all(publishing)
-}
-
-process.on('SIGUSR2', () => void publishQuietly())
-process.on('SIGINT', () => void stopPublishing().then(() => record({ type: 'finished' })))
-process.on('SIGTERM', () => void stopPublishing().then(() => node.leave()))
-print('ready')
+if (plan.isJob) await (await openState()).runJob(LEAVE_TIMEOUT_MS)
+else await serve()

@@ -30,11 +30,14 @@ export type Observation =
   /** The client has stopped publishing, and keeps listening until the end of the run. */
   | { readonly type: 'finished' }
 
-/** An observation with its time in milliseconds, on a monotonic clock that all processes of the machine share. */
+/** An observation with its time on the clock of {@link monotonicNow}. */
 export type Entry = Observation & { readonly at: number }
 
 /** The entries of one process, in order. Clients are numbered by their position in the list of histories. */
 export type History = readonly Entry[]
+
+/** Returns the time in milliseconds, on a monotonic clock that all processes of the machine share. */
+export const monotonicNow = (): number => Number(process.hrtime.bigint() / 1000n) / 1000
 
 /** Divides the page size. SIGKILL can interrupt a write only between two pages, so it cannot tear an entry. */
 const ENTRY_BYTES = 128
@@ -43,7 +46,7 @@ const ENTRY_BYTES = 128
 export function historyWriter(path: string): (observation: Observation) => void {
   const file = openSync(path, 'a')
   return (observation) => {
-    const line = JSON.stringify({ ...observation, at: Number(process.hrtime.bigint() / 1000n) / 1000 })
+    const line = JSON.stringify({ ...observation, at: monotonicNow() })
     if (line.length >= ENTRY_BYTES) throw new Error(`this entry is too long: ${line}`)
     writeSync(file, `${line.padEnd(ENTRY_BYTES - 1)}\n`)
   }

@@ -1,60 +1,68 @@
 import { randomInt } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Rng, shuffle } from '../../../packages/hearsay/src/base/rng.ts'
-import { ChaosCluster, type Client } from '../../chaos/chaos-cluster.ts'
+import { ChaosCluster } from '../../chaos/chaos-cluster.ts'
 import { checkHistories, type Verdict, type Violation } from '../../chaos/check-histories.ts'
+import { checkAggregate, checkOutcome, checkSafety, type StateViolation, salesOf } from '../../chaos/check-state.ts'
+import { checkpoint, type FaultKind, inject } from '../../chaos/fault-injector.ts'
 import type { Entry, History } from '../../chaos/history.ts'
+import { entriesOf, type StateEntry } from '../../chaos/state-history.ts'
+import { writeLog } from '../../chaos/write-log.ts'
 import { replayedSeed } from '../../support/seed.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
 const CLIENTS = 5
-/** A host for each client, for its rolling replacement, and for the successor of the one that crashes for good. */
+/** Enough for a rolling replacement to move every client to another host. */
 const HOSTS = 2 * CLIENTS + 1
 /** By then a subscriber must have a message or its gap: the longest fault, plus a margin. */
 const DEADLINE_MS = 85_000
+/** How long the clients may take to agree after the last write. An aggregate needs up to a minute. */
+const SETTLE_MS = 90_000
 const MIN_DELIVERED_SHARE = 0.9
 
-/** A fault with its duration in seconds. */
-type Fault = readonly [kind: 'restart' | 'crash' | 'pause' | 'partition' | 'one-way partition', seconds: number]
-
 interface Plan {
-  readonly faults: readonly Fault[]
+  /** Each with its duration in seconds. */
+  readonly faults: readonly (readonly [kind: FaultKind, seconds: number])[]
   /** The time without a fault that follows each one. */
   readonly calmMs: number
-  /** The last generation of clients publishes until then. */
-  readonly durationMs: number
-  /** How long the last messages may take after that. */
-  readonly settleMs: number
+  /** How often all clients are replaced after the faults. A short job runs in each round. */
+  readonly rounds: number
+  /** The stores' horizon, which the longer faults and the age of the backup exceed. */
+  readonly tombstoneMs: number
 }
 
 const PLANS: Record<CheckSize, Plan> = {
   small: {
     faults: [
       ['restart', 0],
+      ['fast clock', 0.5],
       ['pause', 1],
       ['partition', 2],
+      ['restore', 0],
     ],
-    calmMs: 500,
-    durationMs: 0,
-    settleMs: 90_000,
+    calmMs: 250,
+    rounds: 1,
+    tombstoneMs: 3000,
   },
   // The crash and the partition that outlasts the retention come first, so that their witnesses outlive the deadline.
   full: {
     faults: [
       ['crash', 0],
-      ['partition', 70],
       ['restart', 0],
-      ['pause', 3],
-      ['one-way partition', 12],
-      ['restart', 12],
-      ['pause', 20],
-      ['partition', 4],
-      ['partition', 20],
-      ['restart', 2],
+      ['partition', 66],
+      ['fast clock', 4],
+      ['pause', 2],
+      ['slow clock', 4],
+      ['restore', 0],
+      ['one-way partition', 10],
+      ['pause', 14],
+      ['restart', 14],
+      ['partition', 3],
+      ['isolated leave', 0],
     ],
-    calmMs: 4000,
-    durationMs: 240_000,
-    settleMs: 10_000,
+    calmMs: 1500,
+    rounds: 3,
+    tombstoneMs: 8000,
   },
 }
 
@@ -70,29 +78,35 @@ const PLANTED: readonly (readonly [Violation['kind'], (history: History, first: 
     ['loss', (history, _first, second) => history.toSpliced(second, 1)],
   ]
 
-/** Pub/sub keeps its guarantees between real processes, as judged by the histories that the clients record. */
+/** Pub/sub and replicated state keep their guarantees between real processes, as judged by what the clients record. */
 export const check: Check = {
   name: 'chaos',
   title:
-    'under kill -9, SIGSTOP, partitions and a rolling replacement, each message arrives once and in order, or a gap does',
+    'under kill -9, lost disks, SIGSTOP, partitions, wrong clocks and rolling replacements, topics and state keep their guarantees',
   async run(size, report, signal) {
-    await using cluster = createCluster(report)
+    const plan = PLANS[size]
+    await using cluster = createCluster(plan, report)
     if (cluster === undefined) return
     const seed = replayedSeed() ?? randomInt(1e9)
     report.note(`HEARSAY_SEED=${seed} chooses the same victims`)
-    await runFaults(cluster, PLANS[size], new Rng(seed), report, signal)
-    const { histories, verdict } = await settle(cluster, PLANS[size].settleMs, signal)
+    await runFaults(cluster, plan, new Rng(seed), report, signal)
+    await deploy(cluster, plan, report, signal)
+    const { histories, verdict, state, outcome } = await settle(cluster, size, report, signal)
+    const violations = [...checkSafety(state), ...outcome]
     reportVerdict(verdict, size, report)
+    reportState(state, violations, size, report)
     report.note(`warnings: ${JSON.stringify(Object.fromEntries(cluster.warnings))}`)
-    if (verdict.violations.length > 0) return report.expect(false, `the histories are in ${cluster.folder}`)
-    cluster.removeHistories()
-    expectPlantedViolations(histories, size, report)
+    if (verdict.violations.length + violations.length > 0)
+      return report.expect(false, `the histories are in ${cluster.folder}`)
+    const survivors = cluster.running.map(({ number }) => number)
+    await cluster.removeFolder()
+    expectPlantedViolations(histories, survivors, size, report)
   },
 }
 
-function createCluster(report: Report): ChaosCluster | undefined {
+function createCluster({ tombstoneMs }: Plan, report: Report): ChaosCluster | undefined {
   try {
-    return new ChaosCluster(HOSTS)
+    return new ChaosCluster(HOSTS, tombstoneMs)
   } catch (error) {
     report.skip(`cannot create network namespaces (requires Linux, root, iproute2 and nftables): ${String(error)}`)
     return undefined
@@ -106,68 +120,87 @@ async function runFaults(
   report: Report,
   signal: AbortSignal,
 ): Promise<void> {
-  const wait = (ms: number): Promise<void> => sleep(Math.max(0, ms), undefined, { signal })
+  const wait = (ms: number): Promise<void> => sleep(ms, undefined, { signal })
   await Promise.all(Array.from({ length: CLIENTS }, () => cluster.start()))
-  const endAt = performance.now() + plan.durationMs
-  await wait(Math.max(2000, plan.calmMs)) // a publisher that crashes before anyone has heard of it causes no gap
+  await wait(2000) // a publisher that crashes before anyone has heard of it causes no gap
   for (const [kind, seconds] of plan.faults) {
     const clients = [...cluster.running]
     shuffle(clients, () => rng.next())
     report.progress(`${kind} for ${seconds} s: ${clients.map(({ host }) => `n${host}`).join(' ')}`)
-    const undo = await inject(cluster, kind, clients, report)
-    cluster.signalAll('SIGUSR2') // on the quiet topic, no later message reveals the loss of this one
+    const undo = await inject(cluster, kind, clients)
+    cluster.command('publishQuietly') // on the quiet topic, no later message reveals the loss of this one
     await wait(seconds * 1000)
     await undo()
     await wait(plan.calmMs)
   }
-  for (const client of [...cluster.running]) {
-    report.progress(`replacing n${client.host}`)
-    await Promise.all([cluster.stop(client, 'SIGTERM'), cluster.start()])
-    await wait(plan.calmMs / 2)
-  }
-  await wait(endAt - performance.now())
+  await checkpoint(cluster)
 }
 
-/** Applies a fault to the first client, or between the first two and the others. Returns a function that ends it. */
-async function inject(
-  cluster: ChaosCluster,
-  kind: Fault[0],
-  clients: readonly Client[],
-  report: Report,
-): Promise<() => void | Promise<void>> {
-  const victim = clients[0] as Client
-  if (kind === 'restart' || kind === 'crash') {
-    await cluster.stop(victim, 'SIGKILL')
-    return () => cluster.start(kind === 'restart' ? victim.host : undefined)
+/** Replaces all clients without a pause. The cluster is healthy, so every leave must hand everything over. */
+async function deploy(cluster: ChaosCluster, { rounds }: Plan, report: Report, signal: AbortSignal): Promise<void> {
+  const earlierLeaves = new Set(entriesOf(cluster.stateHistory(), 'left'))
+  cluster.isDeploying = true
+  for (let round = 0; round < rounds; round++) {
+    for (const [position, client] of [...cluster.running].entries()) {
+      signal.throwIfAborted()
+      report.progress(`replacing n${client.host}`)
+      await Promise.all([cluster.leave(client), cluster.start(), position === round ? cluster.runJob() : undefined])
+    }
   }
-  if (kind === 'pause') {
-    victim.process.signal('SIGSTOP')
-    return () => victim.process.signal('SIGCONT')
+  for (const leave of entriesOf(cluster.stateHistory(), 'left').filter((entry) => !earlierLeaves.has(entry))) {
+    report.expect(leave.unconfirmed.length === 0, `client ${leave.client} did not hand over ${leave.unconfirmed.join()}`)
   }
-  const [minority, majority] = [clients.slice(0, 2), clients.slice(2)]
-  cluster.block(minority, majority)
-  if (kind === 'partition') cluster.block(majority, minority)
-  return () => report.expect(cluster.heal() > 0, `a ${kind} dropped no packet`)
 }
 
-/** Ends the publishing, and waits until the last messages have arrived or the time is up. */
+/** Ends the workloads, and waits until the last messages have arrived and the replicas agree, or the time is up. */
 async function settle(
   cluster: ChaosCluster,
-  timeoutMs: number,
+  size: CheckSize,
+  report: Report,
   signal: AbortSignal,
-): Promise<{ histories: History[]; verdict: Verdict }> {
-  cluster.signalAll('SIGINT')
-  for (const endAt = performance.now() + timeoutMs; ; ) {
+): Promise<{ histories: History[]; verdict: Verdict; state: readonly StateEntry[]; outcome: StateViolation[] }> {
+  await sleep(500, undefined, { signal }) // so that the last client publishes a few messages
+  report.progress('settling')
+  cluster.command('finish')
+  const clients = cluster.running.map(({ number }) => number)
+  for (const endAt = performance.now() + SETTLE_MS; ; ) {
     await sleep(1000, undefined, { signal })
-    cluster.assertRunning()
     const isLast = performance.now() >= endAt
+    const hasFinished = entriesOf(cluster.stateHistory(), 'finished').length === CLIENTS
+    if (isLast && !hasFinished) throw new Error(`a publish or write still hangs; the histories are in ${cluster.folder}`)
+    const state = await cluster.snapshot()
+    // The small size ends before the first round of the aggregate.
+    const outcome = [...checkOutcome(state, clients), ...(size === 'full' ? checkAggregate(state, clients) : [])]
+    if (!isLast && (!hasFinished || outcome.length > 0)) continue
     const histories = cluster.histories()
     const verdict = checkHistories(histories, DEADLINE_MS)
-    const hasFinished =
-      histories.filter((history) => history.some(({ type }) => type === 'finished')).length === CLIENTS
-    if (isLast && !hasFinished) throw new Error(`publish() still hangs; the histories are in ${cluster.folder}`)
-    if (isLast || (hasFinished && verdict.violations.length === 0)) return { histories, verdict }
+    if (isLast || verdict.violations.length === 0) return { histories, verdict, state, outcome }
   }
+}
+
+function reportState(
+  state: readonly StateEntry[],
+  violations: readonly StateViolation[],
+  size: CheckSize,
+  report: Report,
+): void {
+  const writes = [...writeLog(state).values()].filter(({ acknowledgedAt }) => Number.isFinite(acknowledgedAt))
+  const quarantined = entriesOf(state, 'quarantined').flatMap(({ ids }) => ids).length
+  const excused = (reason: string): number => writes.filter(({ excuse }) => excuse === reason).length
+  report.figure('acknowledged writes', writes.length)
+  report.figure('writes whose only copy may have been destroyed', excused('destroyed'))
+  report.figure('writes that leave() reported', excused('reported'))
+  report.figure('quarantined values', `${quarantined}, of which ${excused('quarantined')} had not reached all replicas`)
+  for (const name of ['tickets', 'vouchers'] as const) {
+    const { sold, stocked } = salesOf(state, name)
+    report.figure(`${name} sold`, `${sold} of ${stocked}`)
+  }
+  report.figure('snapshots', entriesOf(state, 'snapshot').length)
+  report.figure('violations of state', violations.length)
+  for (const { kind, message } of violations.slice(0, 20)) report.expect(false, `${kind}: ${message}`)
+  if (size === 'small') return
+  report.expect(quarantined > 0, 'no replica returned after the tombstone horizon')
+  report.expect(excused('destroyed') > 0 && excused('reported') > 0, 'the faults put no write at risk')
 }
 
 function reportVerdict({ violations, deliveries, gaps, owed }: Verdict, size: CheckSize, report: Report): void {
@@ -177,7 +210,7 @@ function reportVerdict({ violations, deliveries, gaps, owed }: Verdict, size: Ch
     report.figure(`${kind} gaps`, `${gaps[kind]}, in place of ${owed[kind]} deliveries`)
   }
   report.figure('delivered rather than reported as a gap', 100 * share, '%')
-  report.figure('violations', violations.length)
+  report.figure('violations of pub/sub', violations.length)
   for (const { kind, message } of violations.slice(0, 20)) report.expect(false, `${kind}: ${message}`)
   report.expect(share >= MIN_DELIVERED_SHARE, 'too many messages were replaced by gaps')
   if (size === 'full')
@@ -185,17 +218,17 @@ function reportVerdict({ violations, deliveries, gaps, owed }: Verdict, size: Ch
 }
 
 /** Shows that the checker would have noticed, by damaging the real histories. */
-function expectPlantedViolations(histories: readonly History[], size: CheckSize, report: Report): void {
+function expectPlantedViolations(histories: readonly History[], survivors: readonly number[], size: CheckSize, report: Report): void {
   const finds = (kind: Violation['kind'], damaged: readonly History[]): boolean =>
     checkHistories(damaged, DEADLINE_MS).violations.some((violation) => violation.kind === kind)
-  const publisher = histories.length - 1 // it started last, so all that finished were owed each of its messages
-  const history = histories[publisher - 1] as History
+  const [subscriber = 0, publisher = 0] = survivors.slice(-2) // the subscriber is older, so it was owed each message
+  const history = histories[subscriber] as History
   const positions = history.flatMap((entry, position) =>
     entry.type === 'delivered' && entry.stream === 'ordered' && entry.publisher === publisher ? position : [],
   )
   const [first = 0, second = 0] = positions.slice(-2)
   for (const [kind, plant] of PLANTED) {
-    const damaged = histories.with(publisher - 1, plant(history, first, second))
+    const damaged = histories.with(subscriber, plant(history, first, second))
     report.expect(finds(kind, damaged), `the checker missed a planted ${kind}`)
   }
   if (size === 'small') return
