@@ -92,7 +92,9 @@ export class ChaosCluster implements AsyncDisposable {
     this.command('snapshot')
     await waitUntil('all clients have taken a snapshot', () => {
       const snapshots = entriesOf(this.stateHistory(), 'snapshot').filter(({ at }) => at > requestedAt)
-      return this.assertRunning() && this.running.every(({ number }) => snapshots.some(({ client }) => client === number))
+      return (
+        this.assertRunning() && this.running.every(({ number }) => snapshots.some(({ client }) => client === number))
+      )
     })
     return this.stateHistory() // read again, to include every write that a snapshot shows
   }

@@ -62,7 +62,11 @@ export function checkOutcome(entries: readonly StateEntry[], clients: readonly n
   const unsold: Problem[] = sold < stocked ? [['unsold', `only ${sold} of ${stocked} vouchers could be sold`]] : []
   return [
     ...checkCheckpoint(entries, clients, Number.POSITIVE_INFINITY),
-    ...violationsOf([...checkConvergence(lastSnapshots(entries, clients)), ...unsold, ...checkPayloads(entries, clients)]),
+    ...violationsOf([
+      ...checkConvergence(lastSnapshots(entries, clients)),
+      ...unsold,
+      ...checkPayloads(entries, clients),
+    ]),
   ]
 }
 
@@ -71,7 +75,9 @@ export function checkAggregate(entries: readonly StateEntry[], clients: readonly
   const sum = clients.reduce((total, client) => total + client + 1, 0)
   const isNear = (value: number, expected: number): boolean => Math.abs(value / expected - 1) <= AGGREGATE_TOLERANCE
   return lastSnapshots(entries, clients)
-    .filter(({ aggregate }) => !(aggregate && isNear(aggregate.sum, sum) && isNear(aggregate.contributors, clients.length)))
+    .filter(
+      ({ aggregate }) => !(aggregate && isNear(aggregate.sum, sum) && isNear(aggregate.contributors, clients.length)),
+    )
     .map(({ client, aggregate }) => ({
       kind: 'aggregate',
       message: `client ${client} has ${JSON.stringify(aggregate)}, but ${clients.length} clients contribute ${sum}`,
@@ -130,9 +136,11 @@ function checkCollection(
     const [write, successor] = [byId.get(id), replacedBy.get(id)]
     const subject = `${name}: key ${key.slice(0, 20)} has the value of write ${id}`
     if (write?.key !== key || write.removal === 'delete') problems.push(['invention', `${subject}, which never set it`])
-    else if (successor?.removal !== undefined) problems.push(['resurrection', `${subject}, which ${successor.id} removed`])
+    else if (successor?.removal !== undefined)
+      problems.push(['resurrection', `${subject}, which ${successor.id} removed`])
     else if (successor !== undefined) problems.push(['loss', `${subject}, which ${successor.id} replaced`])
-    else if (snapshot.wallMs > (write.expiresBy ?? snapshot.wallMs)) problems.push(['expiry', `${subject}, which has expired`])
+    else if (snapshot.wallMs > (write.expiresBy ?? snapshot.wallMs))
+      problems.push(['expiry', `${subject}, which has expired`])
   }
   const candidates = writes.filter(({ id, key }) => content[key] === undefined && !replacedBy.has(id))
   const removed = new Set(candidates.filter(({ removal }) => removal !== undefined).map(({ key }) => key))
@@ -164,7 +172,8 @@ function* checkLimits(writes: ReadonlyMap<string, Write>): Generator<Problem> {
     const { id, errorCode, acknowledgedAt } = write
     const { isOverLimit = false, isReplicated = false } = 'key' in write ? write : {}
     const expected = isOverLimit ? ['ERR_TOO_LARGE'] : isReplicated ? REPLICATION_ERRORS : []
-    if (errorCode !== undefined && !expected.includes(errorCode)) yield ['limit', `write ${id} failed with ${errorCode}`]
+    if (errorCode !== undefined && !expected.includes(errorCode))
+      yield ['limit', `write ${id} failed with ${errorCode}`]
     if (isOverLimit && Number.isFinite(acknowledgedAt)) yield ['limit', `write ${id} is over a limit, but was accepted`]
   }
 }

@@ -24,7 +24,8 @@ Date.now = () => trueNow() + clockErrorMs
 const node = await createNode({ name: plan.name, bind: '0.0.0.0', join: plan.seeds, key: new Uint8Array(32).fill(1) })
 node.on('warning', ({ code, message }) => print(`warning: ${code} ${message}`))
 
-const openState = (): Promise<StateWorkload> => StateWorkload.open(node, plan, (entry) => recordState(plan.client, entry))
+const openState = (): Promise<StateWorkload> =>
+  StateWorkload.open(node, plan, (entry) => recordState(plan.client, entry))
 
 async function serve(): Promise<void> {
   const topics = new TopicWorkload(node, plan.client, record)
@@ -43,7 +44,8 @@ async function serve(): Promise<void> {
     leave: () => topics.stop().then(() => state.leave(LEAVE_TIMEOUT_MS)),
     leaveInHaste: () => topics.stop().then(() => state.leave(HASTY_LEAVE_TIMEOUT_MS)),
   }
-  for (const [command, action] of Object.entries(actions)) process.on(COMMANDS[command as keyof typeof COMMANDS], action)
+  for (const [command, action] of Object.entries(actions))
+    process.on(COMMANDS[command as keyof typeof COMMANDS], action)
   print('ready')
 }
 

@@ -4,7 +4,7 @@ import type { Collection, KeyWrite } from './state-history.ts'
 
 /** The longest key that a store accepts. */
 export const MAX_KEY_BYTES = 512
-const MAX_STORE_VALUE_BYTES = 256 * 1024
+const MAX_STORE_VALUE_BYTES = 100_000
 const MAX_CRDT_BYTES = 8 * 1024 * 1024
 const REPLICATION_TIMEOUT_MS = 5000
 

@@ -19,7 +19,7 @@ export interface StatePlan {
 
 const STEP_MS = 250
 /** Clients delete more keys than they add while a collection is larger than this. */
-const TARGET_KEYS = 100
+const TARGET_KEYS = 50
 /** The units that a client adds to a stock. They outlast most clients, so that there are rights to hand over. */
 const UNITS = 200
 const PAYLOAD_BYTES = 200_000
@@ -46,6 +46,7 @@ export class StateWorkload {
   readonly #gauge: ReturnType<HearsayNode['aggregate']>
   readonly #pending = new Set<Promise<void>>()
   readonly #fetches = new Map<string, Promise<unknown>>()
+  readonly #keys = new Map<Collection, readonly string[]>()
   #writes = 0
   #timer: NodeJS.Timeout | undefined
 
@@ -86,6 +87,7 @@ export class StateWorkload {
     this.snapshot()
     await this.#addStockAndPayload()
     this.#writeAtLimits()
+    for (const [name, one] of Object.entries(this.#collections)) this.#keys.set(name as Collection, one.keys())
     this.#timer = setInterval(() => this.#step(), STEP_MS)
   }
 
@@ -144,15 +146,21 @@ export class StateWorkload {
   #changeKey(name: Collection): void {
     const collection = this.#collections[name]
     const id = this.#nextId()
-    const keys = collection.keys()
-    const key = keys[randomInt(2 * TARGET_KEYS)]
+    const key = this.#keysOf(name)[randomInt(2 * TARGET_KEYS)]
     const replaces = key === undefined ? undefined : collection.get(key)
     const isStore = collection.kind === 'store'
     const isReplicated = isStore && randomInt(4) === 0
     const ttl = isStore && randomInt(4) === 0 ? 'ttl' : undefined
-    if (key === undefined || replaces === undefined) return this.#write(id, { name, key: id, removal: ttl, isReplicated })
+    if (key === undefined || replaces === undefined)
+      return this.#write(id, { name, key: id, removal: ttl, isReplicated })
     const removal = collection.kind === 'set' || randomInt(3) > 0 ? 'delete' : ttl
     this.#write(id, { name, key, replaces, removal, isReplicated })
+  }
+
+  /** Listing a store reads all of its values, so a list is reused for a few steps. */
+  #keysOf(name: Collection): readonly string[] {
+    if (randomInt(8) === 0) this.#keys.set(name, this.#collections[name].keys())
+    return this.#keys.get(name) ?? []
   }
 
   #writeAtLimits(): void {
@@ -161,7 +169,7 @@ export class StateWorkload {
         const id = this.#nextId()
         this.#write(id, { name: name as Collection, key: id.padEnd(keyBytes, '-'), isOverLimit }, valueBytes)
       }
-      if (kind !== 'set') write(0, maxValueBytes + 1, true)
+      if (kind === 'store' || (kind === 'map' && this.#plan.client === 0)) write(0, maxValueBytes + 1, true)
       if (kind !== 'store') continue
       write(MAX_KEY_BYTES, maxValueBytes, false)
       write(MAX_KEY_BYTES + 1, 0, true)

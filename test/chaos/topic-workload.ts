@@ -48,7 +48,8 @@ export class TopicWorkload {
     const node = this.#node
     const onMessage = ({ text, sequence }: TopicMessage): void => {
       const publisher = Number.parseInt(text, 10)
-      if (text !== payloadOf(publisher, sequence)) throw new Error(`message ${sequence} is corrupt: ${text.slice(0, 50)}`)
+      if (text !== payloadOf(publisher, sequence))
+        throw new Error(`message ${sequence} is corrupt: ${text.slice(0, 50)}`)
       this.#record({ type: 'delivered', stream, publisher, sequence })
     }
     const onGap = ({ reason, from, sequence, missed }: TopicGap): void =>

@@ -148,7 +148,10 @@ async function deploy(cluster: ChaosCluster, { rounds }: Plan, report: Report, s
     }
   }
   for (const leave of entriesOf(cluster.stateHistory(), 'left').filter((entry) => !earlierLeaves.has(entry))) {
-    report.expect(leave.unconfirmed.length === 0, `client ${leave.client} did not hand over ${leave.unconfirmed.join()}`)
+    report.expect(
+      leave.unconfirmed.length === 0,
+      `client ${leave.client} did not hand over ${leave.unconfirmed.join()}`,
+    )
   }
 }
 
@@ -167,7 +170,8 @@ async function settle(
     await sleep(1000, undefined, { signal })
     const isLast = performance.now() >= endAt
     const hasFinished = entriesOf(cluster.stateHistory(), 'finished').length === CLIENTS
-    if (isLast && !hasFinished) throw new Error(`a publish or write still hangs; the histories are in ${cluster.folder}`)
+    if (isLast && !hasFinished)
+      throw new Error(`a publish or write still hangs; the histories are in ${cluster.folder}`)
     const state = await cluster.snapshot()
     // The small size ends before the first round of the aggregate.
     const outcome = [...checkOutcome(state, clients), ...(size === 'full' ? checkAggregate(state, clients) : [])]
@@ -218,7 +222,12 @@ function reportVerdict({ violations, deliveries, gaps, owed }: Verdict, size: Ch
 }
 
 /** Shows that the checker would have noticed, by damaging the real histories. */
-function expectPlantedViolations(histories: readonly History[], survivors: readonly number[], size: CheckSize, report: Report): void {
+function expectPlantedViolations(
+  histories: readonly History[],
+  survivors: readonly number[],
+  size: CheckSize,
+  report: Report,
+): void {
   const finds = (kind: Violation['kind'], damaged: readonly History[]): boolean =>
     checkHistories(damaged, DEADLINE_MS).violations.some((violation) => violation.kind === kind)
   const [subscriber = 0, publisher = 0] = survivors.slice(-2) // the subscriber is older, so it was owed each message
