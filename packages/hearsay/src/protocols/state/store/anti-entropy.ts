@@ -88,6 +88,8 @@ export class StoreAntiEntropy {
   /** When each peer's history was last merged. */
   readonly #historyAt = new BoundedMap<PeerId, number>(MAX_PEERS)
   #last: StoreComparison | undefined
+  /** The latest start time of a comparison that is complete. */
+  #completeAsOf = Number.NEGATIVE_INFINITY
   #fetched: FetchStats = { records: 0, bytes: 0, movedBytes: 0 }
   #periods = 0
   #lastId: number
@@ -113,8 +115,13 @@ export class StoreAntiEntropy {
     return this.#fetched
   }
 
-  /** Whether a comparison has been fetching records for several seconds. */
-  get hasBacklog(): boolean {
+  /**
+   * Returns whether a peer may have records from before `time` that this replica lacks: no comparison that started since
+   * then is complete, or one has been fetching records for several seconds.
+   */
+  mayLag(time: number): boolean {
+    const { sampler, regions } = this.#host
+    if (this.#completeAsOf < time && sampler.neighbors.length + regions.remotePeers.length > 0) return true
     return [...this.#running.values()].some(
       ({ exchange, startedAt }) => exchange.result.missingLocally > 0 && this.#env.now() - startedAt > BACKLOG_MS,
     )
@@ -261,7 +268,10 @@ export class StoreAntiEntropy {
       const sinceMs = this.#divergences.get(peer)?.sinceMs ?? startedAtMs
       if (missingLocally + missingRemotely === 0) this.#divergences.delete(peer)
       else this.#divergences.set(peer, { ...comparison, sinceMs })
-      if (result.isComplete) this.#last = comparison
+      if (result.isComplete) {
+        this.#last = comparison
+        this.#completeAsOf = Math.max(this.#completeAsOf, running.startedAt)
+      }
       this.#end(running, result)
     })
   }

@@ -206,6 +206,20 @@ describe('a pushed record', () => {
     )
   })
 
+  it('is accepted however late, if the replica has completed no comparison since it was written', () => {
+    const [writer, fixture] = [new Fixture({}, {}, 7), new Fixture({ tombstoneMs: 4000 })]
+    const pushed = (key: string): RecordPush => push(writer.storage.get(key) as Uint8Array)
+    writer.store.set('missed', bytes('live'))
+    writer.pass(10)
+    writer.store.set('other', bytes('deleted'))
+    fixture.store.onMessage(B, pushed('other'))
+    writer.store.delete('other')
+    fixture.store.onMessage(B, pushed('other'))
+    fixture.pass(60_000)
+    fixture.store.onMessage(B, pushed('missed'))
+    expect(fixture.read('missed')).toEqual(['live'])
+  })
+
   it('is rejected if any bit is flipped, with an event that names the peer and key', () => {
     const fixture = new Fixture()
     const whole = recordOf('a', '1')

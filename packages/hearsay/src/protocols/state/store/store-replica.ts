@@ -376,7 +376,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     const now = this.#env.now()
     this.#env.setTimer(this.options.periodMs, TIMER.period, 0)
     const isPartial = this.#records.firstSync.partialUntilMs > this.#wallMs()
-    const isBehind = isPartial || this.#antiEntropy.hasBacklog || this.backups.merges > 0
+    const isBehind = isPartial || this.#antiEntropy.mayLag(this.#settledAt) || this.backups.merges > 0
     if (now - this.#settledAt >= Math.min(SETTLE_MS, this.options.tombstoneMs / 4) && !isBehind) {
       this.#settledAt = now
       this.#records.history.settle()
