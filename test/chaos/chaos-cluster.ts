@@ -126,9 +126,14 @@ export class ChaosCluster implements AsyncDisposable {
     return true
   }
 
+  /** Reads the topic history of a client. */
+  history({ number }: Client): History {
+    return readHistory(this.#pathOf(number))
+  }
+
   /** Reads the topic histories of all clients that ever ran. */
   histories(): History[] {
-    return this.#started.map((_, number) => readHistory(this.#pathOf(number)))
+    return this.#started.map((client) => this.history(client))
   }
 
   /** Reads the state histories of all clients that ever ran. The entries of each client are in order. */

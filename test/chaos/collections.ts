@@ -102,9 +102,9 @@ async function openMap(node: HearsayNode, durable: string): Promise<KeyedCollect
     ready: () => handle.ready(),
     keys: () => Array.from(map.entries(), ([key]) => key),
     get: (key) => map.get(key) as string | undefined,
-    async write({ key, removal }, content) {
+    async write({ key, removal }, { id, valueBytes }) {
       if (removal === 'delete') map.delete(key)
-      else map.set(key, valueOf(content))
+      else map.set(key, valueBytes === 0 ? id : new Uint8Array(valueBytes))
       await handle.flush()
     },
   }

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { GCounter, type HearsayNode, OrSet, PnCounter, Stock } from '../../packages/hearsay/src/index.ts'
 import { type Collections, MAX_KEY_BYTES, openCollections } from './collections.ts'
+import { pace } from './pace.ts'
 import type { Collection, CounterWrite, KeyWrite, Snapshot, StateObservation, StockName } from './state-history.ts'
 
 /** What a client's state depends on. */
@@ -48,7 +49,7 @@ export class StateWorkload {
   readonly #fetches = new Map<string, Promise<unknown>>()
   readonly #keys = new Map<Collection, readonly string[]>()
   #writes = 0
-  #timer: NodeJS.Timeout | undefined
+  #isStopped = false
 
   private constructor(
     node: HearsayNode,
@@ -88,7 +89,7 @@ export class StateWorkload {
     await this.#addStockAndPayload()
     this.#writeAtLimits()
     for (const [name, one] of Object.entries(this.#collections)) this.#keys.set(name as Collection, one.keys())
-    this.#timer = setInterval(() => this.#step(), STEP_MS)
+    void this.#keepWriting()
   }
 
   /** Records all that this client can read. */
@@ -114,7 +115,7 @@ export class StateWorkload {
 
   /** Stops writing. From then on, the client sells all that it can, and fetches every payload. */
   async finish(): Promise<never> {
-    clearInterval(this.#timer)
+    this.#isStopped = true
     await Promise.all(this.#pending)
     this.#record({ type: 'finished' })
     for (;;) {
@@ -126,12 +127,19 @@ export class StateWorkload {
 
   /** Leaves right after a last round of writes. */
   async leave(timeoutMs: number): Promise<void> {
-    clearInterval(this.#timer)
+    this.#isStopped = true
     await this.#discardQuarantines()
     this.#step()
     const { unconfirmed } = await this.#node.leave({ timeoutMs })
     await Promise.all(this.#pending)
     this.#record({ type: 'left', unconfirmed: unconfirmed.map(({ name }) => name) })
+  }
+
+  async #keepWriting(): Promise<void> {
+    while (!this.#isStopped) {
+      this.#step()
+      await pace(STEP_MS)
+    }
   }
 
   #step(): void {
@@ -169,7 +177,7 @@ export class StateWorkload {
         const id = this.#nextId()
         this.#write(id, { name: name as Collection, key: id.padEnd(keyBytes, '-'), isOverLimit }, valueBytes)
       }
-      if (kind === 'store' || (kind === 'map' && this.#plan.client === 0)) write(0, maxValueBytes + 1, true)
+      if (kind !== 'set') write(0, maxValueBytes + 1, true)
       if (kind !== 'store') continue
       write(MAX_KEY_BYTES, maxValueBytes, false)
       write(MAX_KEY_BYTES + 1, 0, true)

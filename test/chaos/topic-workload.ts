@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { HearsayNode, TopicGap, TopicMessage } from '../../packages/hearsay/src/index.ts'
 import { type Observation, ORDERS, type Stream } from './history.ts'
+import { pace } from './pace.ts'
 
 const PUBLISH_INTERVAL_MS = 100
 /** Every 50th message is large, so that faults also strike in the middle of a message. */
@@ -34,7 +34,7 @@ export class TopicWorkload {
     await this.#node.ready
     await this.publishQuietly()
     this.#publishing = this.#busyStreams.map(async (publish) => {
-      while (!this.#isStopped) await Promise.all([publish(), sleep(PUBLISH_INTERVAL_MS)])
+      while (!this.#isStopped) await Promise.all([publish(), pace(PUBLISH_INTERVAL_MS)])
     })
   }
 

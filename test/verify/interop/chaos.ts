@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Rng, shuffle } from '../../../packages/hearsay/src/base/rng.ts'
-import { ChaosCluster } from '../../chaos/chaos-cluster.ts'
+import { ChaosCluster, type Client } from '../../chaos/chaos-cluster.ts'
 import { checkHistories, type Verdict, type Violation } from '../../chaos/check-histories.ts'
 import { checkAggregate, checkOutcome, checkSafety, type StateViolation, salesOf } from '../../chaos/check-state.ts'
 import { checkpoint, type FaultKind, inject } from '../../chaos/fault-injector.ts'
@@ -9,6 +9,7 @@ import type { Entry, History } from '../../chaos/history.ts'
 import { entriesOf, type StateEntry } from '../../chaos/state-history.ts'
 import { writeLog } from '../../chaos/write-log.ts'
 import { replayedSeed } from '../../support/seed.ts'
+import { waitUntil } from '../../support/wait-until.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
 const CLIENTS = 5
@@ -162,7 +163,11 @@ async function settle(
   report: Report,
   signal: AbortSignal,
 ): Promise<{ histories: History[]; verdict: Verdict; state: readonly StateEntry[]; outcome: StateViolation[] }> {
-  await sleep(500, undefined, { signal }) // so that the last client publishes a few messages
+  await waitUntil('the last client has published two ordered messages, in which to plant violations', () =>
+    cluster
+      .history(cluster.running.at(-1) as Client)
+      .some((entry) => entry.type === 'published' && entry.stream === 'ordered' && entry.sequence === 2),
+  )
   report.progress('settling')
   cluster.command('finish')
   const clients = cluster.running.map(({ number }) => number)
