@@ -5,6 +5,7 @@ import {
   type EntryOf,
   entriesOf,
   type KeyWrite,
+  MAX_KEY_BYTES,
   type StateEntry,
   type StockName,
 } from './state-history.ts'
@@ -170,8 +171,9 @@ function checkCounter(
 function* checkLimits(writes: ReadonlyMap<string, Write>): Generator<Problem> {
   for (const write of writes.values()) {
     const { id, errorCode, acknowledgedAt } = write
-    const { isOverLimit = false, isReplicated = false } = 'key' in write ? write : {}
-    const expected = isOverLimit ? ['ERR_TOO_LARGE'] : isReplicated ? REPLICATION_ERRORS : []
+    const { key = '', isOverLimit = false, isReplicated = false } = 'key' in write ? write : {}
+    const refusal = key.length > MAX_KEY_BYTES ? 'ERR_BAD_KEY' : 'ERR_TOO_LARGE'
+    const expected = isOverLimit ? [refusal] : isReplicated ? REPLICATION_ERRORS : []
     if (errorCode !== undefined && !expected.includes(errorCode))
       yield ['limit', `write ${id} failed with ${errorCode}`]
     if (isOverLimit && Number.isFinite(acknowledgedAt)) yield ['limit', `write ${id} is over a limit, but was accepted`]

@@ -2,8 +2,6 @@ import { join } from 'node:path'
 import { type HearsayNode, LwwMap, OrSet, type ReplicatedStore } from '../../packages/hearsay/src/index.ts'
 import type { Collection, KeyWrite } from './state-history.ts'
 
-/** The longest key that a store accepts. */
-export const MAX_KEY_BYTES = 512
 const MAX_STORE_VALUE_BYTES = 100_000
 const MAX_CRDT_BYTES = 8 * 1024 * 1024
 const REPLICATION_TIMEOUT_MS = 5000

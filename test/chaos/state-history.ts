@@ -4,6 +4,9 @@ import { monotonicNow } from './history.ts'
 /** The keyed collections, and whether each is on disk: two stores, an `OrSet` and an `LwwMap`. */
 export const IS_DURABLE = { sessions: false, orders: true, tags: false, prices: true } as const
 
+/** The longest key that a store accepts. */
+export const MAX_KEY_BYTES = 512
+
 /** The name of a store, set or map. */
 export type Collection = keyof typeof IS_DURABLE
 

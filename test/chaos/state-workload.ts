@@ -3,9 +3,17 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { GCounter, type HearsayNode, OrSet, PnCounter, Stock } from '../../packages/hearsay/src/index.ts'
-import { type Collections, MAX_KEY_BYTES, openCollections } from './collections.ts'
+import { type Collections, openCollections } from './collections.ts'
 import { pace } from './pace.ts'
-import type { Collection, CounterWrite, KeyWrite, Snapshot, StateObservation, StockName } from './state-history.ts'
+import {
+  type Collection,
+  type CounterWrite,
+  type KeyWrite,
+  MAX_KEY_BYTES,
+  type Snapshot,
+  type StateObservation,
+  type StockName,
+} from './state-history.ts'
 
 /** What a client's state depends on. */
 export interface StatePlan {
