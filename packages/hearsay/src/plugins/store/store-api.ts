@@ -60,6 +60,7 @@ export interface WriteAckOptions {
    * The number of nodes, including this one, on which the write must be durable before it resolves. Default: 1.
    *
    * With 2, the write survives the loss of this node. That adds a round trip, and the peer's disk flush if it is durable.
+   * A node knows at most 64 replicas in its region and 16 in each other, so a higher number times out.
    */
   readonly replicas?: number | undefined
   /** How long to wait for replicas, in milliseconds. The write is not rolled back on timeout. Default: 30,000. */

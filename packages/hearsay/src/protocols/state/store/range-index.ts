@@ -188,21 +188,17 @@ export class RangeIndex {
   }
 
   /**
-   * Visits the records whose deadline has passed, until about `budget` records have been read.
-   * @param visit - Returns when to visit the record again, or Infinity if the caller is about to replace it.
+   * Visits the ranges in which a record's deadline has passed, until they add up to about `budget` records.
+   * @param visit - Returns the next deadline in the range, apart from the records that the caller is about to replace.
    */
-  visitDue(nowMs: number, budget: number, visit: (record: EncodedRecord) => number): void {
+  visitDue(nowMs: number, budget: number, visit: (range: KeyRange) => number): void {
     let left = budget
     this.#deadline = Number.POSITIVE_INFINITY
     for (let index = 0; index < this.#segments.length; index++) {
       const segment = this.#segments[index] as Segment
       if (segment.deadline <= nowMs && left > 0) {
         left -= segment.count + 1
-        segment.deadline = Number.POSITIVE_INFINITY
-        for (const record of this.#host.scan(this.#rangeOf(index))) {
-          const deadline = this.#host.deadlineOf(record)
-          segment.deadline = Math.min(segment.deadline, deadline <= nowMs ? visit(record) : deadline)
-        }
+        segment.deadline = visit(this.#rangeOf(index))
       }
       this.#deadline = Math.min(this.#deadline, segment.deadline)
     }

@@ -6,7 +6,7 @@ import { deadlineOf, neededUntil, purgeTime, withoutExpired } from './expiry.ts'
 import { FirstSync } from './first-sync.ts'
 import { ALL_KEYS, FIRST_KEY, isBelow, type KeyRange, METADATA_KEYS } from './keys.ts'
 import { RangeIndex, Totals } from './range-index.ts'
-import { decodeRecord, type EncodedRecord, hasValue } from './record.ts'
+import { decodeRecord, type EncodedRecord, hasValue, peekExpiry } from './record.ts'
 import { MemoryStorage, type RecordStorage, type StorageWrite } from './storage.ts'
 
 /** A change to one key's record. `before` or `after` is undefined if there is no record. */
@@ -167,13 +167,29 @@ export class RecordTable {
   /** Returns some of the changes that are due: values expire, and tombstones are purged. */
   expire(nowMs: number): Change[] {
     const changes: Change[] = []
-    this.index.visitDue(nowMs, EXPIRY_BUDGET, (before) => {
-      const after = this.asOf(before, nowMs)
-      if (after === before) return (this.#retryAtMs = nowMs + PURGE_RETRY_MS)
-      changes.push({ key: before.key, before, after })
-      return Number.POSITIVE_INFINITY
+    this.index.visitDue(nowMs, EXPIRY_BUDGET, ({ from, to }) => {
+      let next = Number.POSITIVE_INFINITY
+      for (const [key, bytes] of this.storage.entries(from)) {
+        if (!isBelow(key, to)) break
+        const expiryMs = peekExpiry(bytes) // most records are not due, and decoding them would be most of the cost
+        next = Math.min(
+          next,
+          expiryMs > nowMs ? expiryMs : this.#expireRecord(this.#decode(key, bytes), nowMs, changes),
+        )
+      }
+      return next
     })
     return changes
+  }
+
+  /** Adds a record's change if it is due. Returns when to look at the record again. */
+  #expireRecord(before: EncodedRecord | undefined, nowMs: number, changes: Change[]): number {
+    const deadline = before === undefined ? Number.POSITIVE_INFINITY : deadlineOf(before, this.#options.tombstoneMs)
+    if (before === undefined || deadline > nowMs) return deadline
+    const after = this.asOf(before, nowMs)
+    if (after === before) return (this.#retryAtMs = nowMs + PURGE_RETRY_MS)
+    changes.push({ key: before.key, before, after })
+    return Number.POSITIVE_INFINITY
   }
 
   /** Returns what remains of a record at a time: itself, itself without expired values, or nothing. */

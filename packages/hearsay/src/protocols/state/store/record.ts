@@ -122,6 +122,15 @@ export function peekKey(bytes: Uint8Array): string | undefined {
   return key && decodeUtf8(key)
 }
 
+/** Returns when the value of a record expires, without verifying it. Returns 0 unless the record has just one value. */
+export function peekExpiry(bytes: Uint8Array): number {
+  if (((bytes[0] as number) & (FLAGS.hasLists | FLAGS.hasReplaced)) !== 0) return 0
+  const from = new VarintReader(bytes, 1)
+  from.skip(from.next() + TIMESTAMP_BYTES)
+  const untilMs = timeFromWire(from.next())
+  return from.next() > 0 ? untilMs : 0
+}
+
 function flagsOf({ keepsAll, replacedUntilMs }: StoreRecord, hasDependencyLists: boolean, hasLists: boolean): number {
   return (
     (keepsAll ? FLAGS.keepsAll : 0) |
