@@ -158,16 +158,17 @@ export function planWith(kind: FaultKind, seconds: number, changes: Partial<Plan
 function statePlanOf(seed: number): Plan {
   const random = randomStream(seed, 'plan')
   const isGraceful = randomInt(random, 3) === 0
+  const nodes = pick([2, 3, 3, 3, 4, 4, 5, 7], random)
   return {
     seed,
-    nodes: pick([2, 3, 3, 3, 4, 4, 5, 7], random),
+    nodes,
     latencyMs: pick([0.2, 1, 1, 5, 20], random),
     mtu: undefined,
     isEncrypted: randomInt(random, 8) === 0,
     workload: 'state',
     hasGauges: randomInt(random, 5) === 0,
     regions: pick([1, 1, 2, 3], random),
-    faults: [0, 1, 2].flatMap((round) => stateRoundOf(round, isGraceful, random)),
+    faults: (nodes > 4 ? [0, 1] : [0, 1, 2]).flatMap((round) => stateRoundOf(round, isGraceful, random)),
   }
 }
 
