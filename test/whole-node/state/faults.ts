@@ -161,7 +161,8 @@ async function bringBack(
   }
   const group: Application[] = []
   const join = (): string[] => group.map(({ node }) => node.address)
-  while (meeting === 'newcomers' && group.length < 2) group.push(await cluster.add(random, { join: join() }))
+  const newcomers = meeting === 'newcomers' ? 2 : 0
+  while (group.length < newcomers) group.push(await cluster.add(random, { join: join() }))
   const rejoin = isolate(cluster, [...group, ...victims])
   if (group.length > 0) await cluster.net.sleep(SYNC_MS / 2)
   for (const victim of victims) group.push(await restart({ join: join() }, victim))

@@ -39,7 +39,7 @@ function chooseWrite(store: ReplicatedStore, choice: Choice): Operation {
   const { random } = choice
   const chosen = Array.from({ length: pick([1, 1, 1, 4], random) }, () => chooseUpdate(choice))
   const updates = [...new Map(chosen.map((update) => [update.key, update])).values()]
-  const writes = updates.map(({ isLastWriter: _, ...write }) => write)
+  const writes = updates.map(({ key, value, ttlMs }) => ({ key, value, ...(ttlMs !== undefined && { ttlMs }) }))
   const replicas = pick([1, 1, 1, 1, 2], random)
   return { updates, replicas, run: () => store.batch(writes, { replicas }) }
 }
