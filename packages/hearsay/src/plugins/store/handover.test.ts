@@ -78,6 +78,16 @@ describe('a store on a leaving node', () => {
     expect(stores.slice(1).map(({ size }) => size)).toEqual([0, 1])
   })
 
+  it('is reported if it is durable and only in-memory replicas remain', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
+    const [durable, inMemory] = [await a.store('s', { durable: '/s' }), await b.store('s')]
+    await durable.set('key', 'value')
+    const message = expect.stringContaining('only in-memory replicas') as string
+    expect(await net.settle(a.leave(), 5000)).toMatchObject({ unconfirmed: [{ isOnDisk: true, message }] })
+    expect(inMemory.size).toBe(1)
+  })
+
   it('refuses writes once it has begun, and still serves reads', async () => {
     const net = virtualNetwork()
     const [leaver, peer] = (await startReplicas(net, 2)) as [Replica, Replica]
@@ -145,6 +155,40 @@ describe('ReplicatedStore.close', () => {
 })
 
 describe('ReplicatedStore.ready', () => {
+  /** Returns a source that froze during a newcomer's first sync, and the newcomer. */
+  async function interruptSync(net: VirtualNetwork): Promise<readonly [Replica, Replica]> {
+    const [source] = (await startReplicas(net, 1)) as [Replica]
+    for (let i = 0; i < 40; i++) await source.store.set(`k${i}`, new Uint8Array(100_000))
+    const newcomer = await join(net, 'new', source)
+    await net.until(() => newcomer.store.size > 0)
+    net.pause(source.node)
+    return [source, newcomer]
+  }
+
+  it('waits for a source that was declared failed in the middle of the sync', async () => {
+    const net = virtualNetwork()
+    const [source, { store }] = await interruptSync(net)
+    const size = store.ready().then(() => store.size)
+    await net.advance(20_000)
+    net.resume(source.node)
+    expect(await net.settle(size)).toBe(40)
+  })
+
+  it('rejects once if that source stays away, and all its copies are reported until it returns', async () => {
+    const net = virtualNetwork()
+    const [source, first] = await interruptSync(net)
+    await expect(net.settle(first.store.ready())).rejects.toMatchObject({ code: 'ERR_NOT_CAUGHT_UP' })
+    await net.settle(first.store.ready())
+    const second = await join(net, 'second', first)
+    await net.settle(second.store.ready())
+    const status = (): unknown[] =>
+      [first, second].flatMap(({ node }) => [node.stores()[0]?.isComplete, ...node.findings().map(({ code }) => code)])
+    expect(status()).toEqual([false, 'ERR_STORE_INCOMPLETE', false, 'ERR_STORE_INCOMPLETE'])
+    net.resume(source.node)
+    await net.until(() => status().join() === 'true,true')
+    expect([first.store.size, second.store.size]).toEqual([40, 40])
+  })
+
   it('waits for the replica that has the data, however many newcomers answer first', async () => {
     const net = virtualNetwork()
     const [old] = (await startReplicas(net, 1)) as [Replica]

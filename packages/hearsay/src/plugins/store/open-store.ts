@@ -3,6 +3,7 @@ import type { ClosableStorage } from '../../host/host.ts'
 import type { UnconfirmedState } from '../../node/leave.ts'
 import {
   DecodeError,
+  type HandoverResult,
   type MultiplexedStore,
   type ReplicaDifference,
   type StoreEntry,
@@ -21,7 +22,7 @@ import { AsyncStorageAdapter } from './async-storage-adapter.ts'
 import type { StoreDifference, StoredEntry, StoredWrite, WriteAckOptions } from './store-api.ts'
 import { encodedPolicies, storedEntry } from './store-codec.ts'
 import { comparisonInfo } from './store-info.ts'
-import { unconfirmedQuarantine, unconfirmedStore } from './store-reports.ts'
+import { incompleteFinding, unconfirmedOnDisk, unconfirmedQuarantine, unconfirmedStore } from './store-reports.ts'
 import type { ValidatedStoreOptions } from './validate-options.ts'
 import { allowsWrites, assertMayWrite } from './write-policy.ts'
 
@@ -177,7 +178,9 @@ export class OpenStore<T> {
     await this.context.node.ready
     if (this.#isClosed) return
     if (this.#failure !== undefined) throw this.#failure
-    await new Promise<void>((resolve) => this.context.run(() => this.multiplexed.catchUp(resolve)))
+    if (!(await new Promise((resolve) => this.context.run(() => this.multiplexed.catchUp(resolve))))) return
+    const { message, advice } = incompleteFinding(this.name)
+    throw new HearsayError('ERR_NOT_CAUGHT_UP', `${message}. ${advice}, or call ready() again to continue without them`)
   }
 
   /** @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_FILE` or `ERR_UNAVAILABLE`. */
@@ -306,14 +309,16 @@ export class OpenStore<T> {
   async #runHandover(): Promise<UnconfirmedState[]> {
     const { name, replica, multiplexed } = this
     const isEmpty = replica.size + replica.tombstones === 0
-    const reason = await new Promise<UnconfirmedState['reason'] | undefined>((resolve) => {
+    const result = await new Promise<HandoverResult | 'timeout'>((resolve) => {
       this.#stopHandover = () => resolve(multiplexed.peers.live.length === 0 ? 'no-peer' : 'timeout')
-      this.context.run(() => multiplexed.handOver((isConfirmed) => resolve(isConfirmed ? undefined : 'no-peer')))
+      this.context.run(() => multiplexed.handOver(resolve))
       const isHopeless = this.#failure !== undefined || this.#releasing !== undefined
       if (isHopeless || (isEmpty && multiplexed.peers.live.length === 0)) this.#stopHandover()
     })
     const isOnDisk = this.#storage !== undefined
-    const unconfirmed = reason === undefined || isEmpty ? [] : [unconfirmedStore(name, reason, isOnDisk)]
+    const unconfirmed: UnconfirmedState[] = []
+    if (result !== 'confirmed' && !isEmpty)
+      unconfirmed.push(result === 'in-memory' ? unconfirmedOnDisk(name) : unconfirmedStore(name, result, isOnDisk))
     if (replica.quarantineSize > 0) unconfirmed.push(unconfirmedQuarantine(name, replica.quarantineSize, isOnDisk))
     return unconfirmed
   }

@@ -116,6 +116,8 @@ export interface StoreInfo {
   readonly name: string
   /** The number of keys that have a value. */
   readonly size: number
+  /** False until the first sync has finished, and while the replica is known to lack records (`ERR_STORE_INCOMPLETE`). */
+  readonly isComplete: boolean
   /** The number of deleted or expired keys that are still remembered. */
   readonly tombstones: number
   /** The number of keys in the store's `quarantine`, which wait for an operator's decision. */

@@ -4,7 +4,7 @@ import type { ComparisonInfo, StoreInfo } from './store-api.ts'
 
 /** Builds the public status of a store. `nameOf` maps a peer id to its member name. */
 export function storeInfo(
-  { name, replica: store, peers, recordsSent, recordsReceived, crossRegionRecords }: MultiplexedStore,
+  { name, replica: store, peers, recordsSent, recordsReceived, crossRegionRecords, isCatchingUp }: MultiplexedStore,
   nameOf: (peer: PeerId) => string,
 ): Omit<StoreInfo, 'mayWrite'> {
   const live = peers.live.map(({ id }) => id)
@@ -12,6 +12,7 @@ export function storeInfo(
   return {
     name,
     size: store.size,
+    isComplete: store.isComplete && !isCatchingUp,
     tombstones: store.tombstones,
     quarantined: store.quarantineSize,
     digest: store.digest,

@@ -15,6 +15,7 @@ import { claimStorage } from './store-identity.ts'
 import { storeInfo } from './store-info.ts'
 import {
   clockWarning,
+  incompleteFinding,
   quarantineFinding,
   quarantineWarning,
   rejectedWarning,
@@ -45,6 +46,10 @@ export class StoreRegistry {
     mounted.on('store-rejected', (event) => context.warn(rejectedWarning(context, event.store, event)))
     mounted.on('store-quarantined', (event) => context.warn(quarantineWarning(event.store, event)))
     mounted.on('store-clock-skew', (event) => context.warn(clockWarning(context, event)))
+    mounted.on('store-incomplete', ({ store }) => {
+      const { code, message, advice } = incompleteFinding(store)
+      context.warn({ code, message: `${message}. ${advice}`, peer: `store ${store}` })
+    })
     mounted.on('store-settings', ({ store, peer, difference }) => {
       const { code, message, advice } = settingsFinding(store, nameOf(context, peer), difference)
       context.warn({ code, message: `${message}. ${advice}`, peer: context.membership.addressOf(peer) })
@@ -128,10 +133,12 @@ export class StoreRegistry {
     for (const state of results.flat()) report(state)
   }
 
-  #findingsOf({ name, multiplexed: { replica, peers } }: AnyOpenStore): Finding[] {
+  #findingsOf({ name, multiplexed }: AnyOpenStore): Finding[] {
+    const { replica, peers, isCatchingUp } = multiplexed
     const findings = peers.live.flatMap(({ id, mismatch }) =>
       mismatch === undefined ? [] : settingsFinding(name, nameOf(this.#context, id), mismatch),
     )
+    if (!replica.isComplete && !isCatchingUp) findings.push(incompleteFinding(name))
     return replica.quarantineSize > 0 ? [quarantineFinding(name, replica.quarantineSize), ...findings] : findings
   }
 

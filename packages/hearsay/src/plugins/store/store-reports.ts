@@ -35,6 +35,15 @@ export function quarantineFinding(store: string, size: number): Finding {
   }
 }
 
+/** Builds the finding for a replica that is known to lack records. */
+export function incompleteFinding(store: string): Finding {
+  return {
+    code: 'ERR_STORE_INCOMPLETE',
+    message: `store "${store}" lacks records, because the only complete replica failed while another was syncing from it`,
+    advice: 'Start that node again, or restore a backup',
+  }
+}
+
 /** Builds the finding for a peer that has opened a store with other settings. */
 export function settingsFinding(store: string, member: string, difference: string): Finding {
   return {
@@ -67,6 +76,12 @@ export function unconfirmedStore(
     ? "its records remain in this node's folder, so open it again to share them"
     : 'what no other node has received is lost; keep the store open on another node, or make it durable'
   return { kind: 'store', name, reason, isOnDisk, message: `${problem}: ${outcome}` }
+}
+
+/** Describes a durable store of which only in-memory replicas remain. */
+export function unconfirmedOnDisk(name: string): UnconfirmedState {
+  const message = `only in-memory replicas of store "${name}" remain: keep this node's folder until another node has the store on disk`
+  return { kind: 'store', name, reason: 'no-peer', isOnDisk: true, message }
 }
 
 /** Describes a quarantine, which is never handed over. */

@@ -25,6 +25,7 @@ export { MemoryStorage, type RecordStorage, type StorageWrite } from './store/st
 export { StoreError } from './store/store-error.ts'
 export type { CausalSession } from './store/session.ts'
 export { StoreReplica, type StoreReplicaSetup } from './store/store-replica.ts'
+export type { HandoverResult } from './stores/handover.ts'
 export type { MultiplexedStore } from './stores/multiplexed-store.ts'
 export { StoreMultiplexer } from './stores/store-multiplexer.ts'
 export type { HandoverFailure, ValueProblem } from './values/events.ts'

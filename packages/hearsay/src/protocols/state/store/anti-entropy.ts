@@ -169,7 +169,7 @@ export class StoreAntiEntropy {
     this.#count(this.#env.sizeOf(response))
     if (response.tag === STORE_TAGS.unavailable) return this.#end(running, undefined)
     if (request.tag === STORE_TAGS.summarize && response.tag === STORE_TAGS.summary) {
-      if (this.#onHistory(running, response) && exchange.onSummary(request, response)) return this.#continue(running)
+      if (this.#onHistory(running, response) && exchange.onSummary(request, response)) return this.#onSummary(running)
     } else if (request.tag === STORE_TAGS.fetch && response.tag === STORE_TAGS.page) {
       if (exchange.onPage(request, response, this.#env.now())) return this.#onPage(running, response)
     }
@@ -214,6 +214,12 @@ export class StoreAntiEntropy {
     exchange.history ??= history
     this.#host.onPeerClock(exchange.options.peer, history.wallMs, this.#env.now() - sentAt)
     return this.#host.records.history.mergeRecent(history)
+  }
+
+  #onSummary(running: Running): void {
+    const { records, wallMs } = this.#host
+    if (records.totals.count === 0 && running.exchange.peerRecords > 0) records.firstSync.onPartial(wallMs())
+    this.#continue(running)
   }
 
   /** Requests the next page before merging this one, so that the peer reads while this node writes. */
@@ -276,12 +282,12 @@ export class StoreAntiEntropy {
     })
   }
 
-  #adoptHistory({ history, hasPeerRecords, options }: Exchange): void {
+  #adoptHistory({ history, peerRecords, options }: Exchange): void {
     const { records, wallMs } = this.#host
     if (history === undefined || !records.history.mergeSettled(history)) return
     this.#historyAt.set(options.peer, this.#env.now())
     if (history.partialUntilMs > history.wallMs) records.firstSync.onPartial(wallMs(), history.partialUntilMs)
-    else if (hasPeerRecords) records.firstSync.onComplete()
+    else if (peerRecords > 0) records.firstSync.onComplete()
   }
 
   #end(running: Running, result: ReplicaDifference | undefined): void {

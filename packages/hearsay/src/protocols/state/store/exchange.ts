@@ -43,8 +43,8 @@ export class Exchange {
   request: SummaryRequest | FetchRequest | undefined
   /** The peer's deletion history at the start. */
   history: PeerHistory | undefined
-  /** Whether the peer has reported any records. */
-  hasPeerRecords = false
+  /** The number of records that the peer had at the start. */
+  peerRecords = 0
   /** False if a record was rejected. */
   isComplete = true
   readonly #records: RecordTable
@@ -105,7 +105,7 @@ export class Exchange {
   /** Handles the response to `request`. Returns false if it is invalid. */
   onSummary({ ranges }: SummaryRequest, { fingerprints }: Summary): boolean {
     if (fingerprints.length !== ranges.length) return false
-    this.hasPeerRecords ||= fingerprints.some(({ count }) => count > 0)
+    if (this.#level === undefined) this.peerRecords = (fingerprints[0] as Fingerprint).count
     const differing = ranges.filter((range, i) => this.#needsRecords(range, fingerprints[i] as Fingerprint))
     if (differing.length === 0) return true
     if (this.#level !== undefined) this.#descend(this.#level, differing)

@@ -175,6 +175,11 @@ export class StoreReplica implements Layer<StoreMessage> {
     return this.#records.index.isLoaded
   }
 
+  /** False if this replica has received only a part of a peer's records, or has synced only with such a replica. */
+  get isComplete(): boolean {
+    return this.#records.firstSync.partialUntilMs <= this.#wallMs()
+  }
+
   /** The last completed comparison. */
   get comparison(): StoreComparison | undefined {
     return this.#antiEntropy.last
@@ -375,8 +380,7 @@ export class StoreReplica implements Layer<StoreMessage> {
   #onPeriod(): void {
     const now = this.#env.now()
     this.#env.setTimer(this.options.periodMs, TIMER.period, 0)
-    const isPartial = this.#records.firstSync.partialUntilMs > this.#wallMs()
-    const isBehind = isPartial || this.#antiEntropy.mayLag(this.#settledAt) || this.backups.merges > 0
+    const isBehind = !this.isComplete || this.#antiEntropy.mayLag(this.#settledAt) || this.backups.merges > 0
     if (now - this.#settledAt >= Math.min(SETTLE_MS, this.options.tombstoneMs / 4) && !isBehind) {
       this.#settledAt = now
       this.#records.history.settle()

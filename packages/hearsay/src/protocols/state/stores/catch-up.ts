@@ -10,27 +10,34 @@ export interface SyncHost {
   isSearchOver(): boolean
 }
 
+/** How many ticks a replica waits for the return of a peer that failed in the middle of a sync: 30 seconds. */
+const MAX_WAITING_TICKS = 120
+
 /**
  * Syncs a replica with its peers, in both directions. One peer that has caught up is enough. A peer that is itself
  * catching up may lack records, so if there is no other kind, the replica syncs with all of them.
  */
 export class CatchUp {
   readonly #host: SyncHost
-  readonly #onDone: () => void
+  readonly #onDone: (wasInterrupted: boolean) => void
   readonly #synced = new Set<PeerId>()
   /** The peers whose last sync failed, in the order of their failures. */
   readonly #failed = new Set<PeerId>()
   /** The peers that have failed to fetch this replica's records. */
   readonly #refused = new Set<PeerId>()
   #state: 'idle' | 'syncing' | 'failed' | 'done' = 'idle'
+  /** The ticks since the last failure. */
+  #ticks = 0
 
-  constructor(host: SyncHost, onDone: () => void) {
+  /** @param onDone - Called with true if records are still missing, because their only holder has failed. */
+  constructor(host: SyncHost, onDone: (wasInterrupted: boolean) => void) {
     this.#host = host
     this.#onDone = onDone
   }
 
   /** Retries after a failure. Call it regularly. */
   onTick(): void {
+    this.#ticks++
     if (this.#state === 'failed') this.#state = 'idle'
     this.advance()
   }
@@ -39,7 +46,8 @@ export class CatchUp {
   advance(): void {
     const { replica, peers } = this.#host
     if (this.#state !== 'idle' || !replica.isLoaded) return
-    const sources = peers.live.filter((peer) => hasStatus(peer, 'catchingUp') === false)
+    const remaining = peers.live.filter(({ id }) => !this.#synced.has(id))
+    const sources = remaining.filter((peer) => hasStatus(peer, 'catchingUp') === false)
     const [nearest] = sources
     if (nearest !== undefined) {
       // Of a region that starts up, one node fetches from another region, and the rest from that node.
@@ -47,9 +55,9 @@ export class CatchUp {
       return
     }
     if (!this.#host.isSearchOver()) return
-    const remaining = peers.live.filter(({ id }) => !this.#synced.has(id))
+    const wasInterrupted = !replica.isComplete && this.#failed.size > 0
     if (remaining.length > 0) this.#sync(this.#pick(remaining), false)
-    else this.#finish()
+    else if (!wasInterrupted || this.#ticks >= MAX_WAITING_TICKS) this.#finish(wasInterrupted)
   }
 
   /** Returns the nearest peer that has not failed, or else the one whose failure is oldest. */
@@ -67,7 +75,7 @@ export class CatchUp {
     const onSynced = (): void => {
       this.#synced.add(peer)
       this.#state = 'idle'
-      if (isEnough) this.#finish()
+      if (isEnough && replica.isComplete) this.#finish(false)
       else this.advance()
     }
     this.#state = 'syncing'
@@ -88,10 +96,11 @@ export class CatchUp {
     this.#failed.delete(peer)
     this.#failed.add(peer)
     this.#state = 'failed'
+    this.#ticks = 0
   }
 
-  #finish(): void {
+  #finish(wasInterrupted: boolean): void {
     this.#state = 'done'
-    this.#onDone()
+    this.#onDone(wasInterrupted)
   }
 }

@@ -10,5 +10,12 @@ export interface StoreSettingsEvent extends LayerEvent {
   readonly difference: string
 }
 
+/** Emitted when a replica has finished catching up, but is known to lack records. */
+export interface StoreIncompleteEvent extends LayerEvent {
+  readonly type: 'store-incomplete'
+}
+
 /** A store's event, tagged with the store's name. */
-export type StoreMultiplexerEvent = (StoreEvent | StoreSettingsEvent) & { readonly store: string }
+export type StoreMultiplexerEvent = (StoreEvent | StoreSettingsEvent | StoreIncompleteEvent) & {
+  readonly store: string
+}

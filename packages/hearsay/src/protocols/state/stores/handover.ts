@@ -7,23 +7,27 @@ const TICKS_PER_PEER = 4
 /** The maximum number of peers that fetch from a leaving replica at once. */
 const MAX_ASKED = 3
 
+/** How a handover has ended. `'in-memory'` means that the replica is durable, but only an in-memory peer has confirmed. */
+export type HandoverResult = 'confirmed' | 'in-memory' | 'no-peer'
+
 /** Makes one peer that is not leaving fetch all records of a replica that is about to close, and confirm it. */
 export class Handover {
   readonly #host: SyncHost
   readonly #isDurable: boolean
-  #onDone: ((isConfirmed: boolean) => void) | undefined
+  #onDone: ((result: HandoverResult) => void) | undefined
   readonly #asked = new Set<PeerId>()
   /** The peers that have refused or failed since the last tick. */
   readonly #failed = new Set<PeerId>()
   /** The number of failures of each peer. */
   readonly #failures = new Map<PeerId, number>()
   #ticks = 0
+  #isInMemory = false
 
   /**
-   * @param isDurable - Whether the replica is on disk, in which case peers that are durable too are asked first.
-   * @param onDone - Called with false if no peer can take the records. A peer that is slow is waited for indefinitely.
+   * @param isDurable - Whether the replica is on disk, in which case only a durable peer can take its place.
+   * @param onDone - Called when a peer has confirmed, or none can. A peer that is slow is waited for indefinitely.
    */
-  constructor(host: SyncHost, isDurable: boolean, onDone: (isConfirmed: boolean) => void) {
+  constructor(host: SyncHost, isDurable: boolean, onDone: (result: HandoverResult) => void) {
     this.#host = host
     this.#isDurable = isDurable
     this.#onDone = onDone
@@ -39,11 +43,13 @@ export class Handover {
   advance(maxAsked = 1): void {
     const { replica, peers } = this.#host
     if (this.#onDone === undefined || this.#asked.size >= maxAsked) return
-    const staying = peers.live.filter((peer) => hasStatus(peer, 'leaving') !== true)
+    const isUseful = (peer: StorePeer): boolean => !this.#isInMemory || hasStatus(peer, 'durable') !== false
+    const staying = peers.live.filter((peer) => hasStatus(peer, 'leaving') !== true && isUseful(peer))
     const candidates = staying.filter(({ id }) => !this.#asked.has(id) && !this.#failed.has(id))
     const [peer] = candidates.sort((a, b) => this.#costOf(a) - this.#costOf(b))
     if (peer !== undefined && replica.isLoaded) this.#ask(peer.id)
-    else if (staying.length === 0 && this.#asked.size === 0 && this.#host.isSearchOver()) this.#finish(false)
+    else if (staying.length === 0 && this.#asked.size === 0 && this.#host.isSearchOver())
+      this.#finish(this.#isInMemory ? 'in-memory' : 'no-peer')
   }
 
   #costOf(peer: StorePeer): number {
@@ -56,16 +62,19 @@ export class Handover {
     this.#asked.add(peer)
     this.#host.replica.requestPull(peer, (isStored) => {
       this.#asked.delete(peer)
-      if (isStored) return this.#finish(true)
+      const known = this.#host.peers.get(peer)
+      if (isStored && (!this.#isDurable || (known !== undefined && hasStatus(known, 'durable') === true)))
+        return this.#finish('confirmed')
+      this.#isInMemory ||= isStored
       this.#failed.add(peer)
       this.#failures.set(peer, (this.#failures.get(peer) ?? 0) + 1)
       this.advance()
     })
   }
 
-  #finish(isConfirmed: boolean): void {
+  #finish(result: HandoverResult): void {
     const onDone = this.#onDone
     this.#onDone = undefined
-    onDone?.(isConfirmed)
+    onDone?.(result)
   }
 }

@@ -9,7 +9,7 @@ import type { StoreOptions } from '../store/options.ts'
 import { StoreReplica, type StoreReplicaSetup } from '../store/store-replica.ts'
 import { CatchUp } from './catch-up.ts'
 import type { StoreSettingsEvent } from './events.ts'
-import { Handover } from './handover.ts'
+import { Handover, type HandoverResult } from './handover.ts'
 import { type Addressed, MAX_LISTED_PEERS, REPLICA_STATUS, type StoreHello, STORES_TAGS } from './messages.ts'
 import { PeerSearch } from './peer-search.ts'
 import { recordsIn, StoreEnv } from './store-env.ts'
@@ -65,7 +65,7 @@ export class MultiplexedStore {
   #status: number
   /** Undefined until the node has joined its cluster. */
   #search: PeerSearch | undefined
-  #catchUp: { readonly task: CatchUp; readonly callbacks: (() => void)[] } | undefined
+  #catchUp: { readonly task: CatchUp; readonly callbacks: ((wasInterrupted: boolean) => void)[] } | undefined
   #handover: Handover | undefined
   #isTicking = false
 
@@ -87,7 +87,7 @@ export class MultiplexedStore {
       location: ports.members.locationOf(env.self),
       instance: ports.instance,
       random: () => env.random(),
-      isCatchingUp: () => (this.#status & REPLICA_STATUS.catchingUp) !== 0,
+      isCatchingUp: () => this.isCatchingUp,
     })
     this.replica = new StoreReplica(this.#env, this.peers, { ...setup, regions: this.peers }, options)
     this.#settings = sharedSettings(setup, this.replica.options)
@@ -95,6 +95,11 @@ export class MultiplexedStore {
 
   get recordsSent(): number {
     return this.#env.recordsSent
+  }
+
+  /** Whether the replica's first sync is still in progress. */
+  get isCatchingUp(): boolean {
+    return (this.#status & REPLICA_STATUS.catchingUp) !== 0
   }
 
   /** Whether the replica's storage has failed, so that it cannot complete a comparison. */
@@ -113,13 +118,17 @@ export class MultiplexedStore {
     this.catchUp(() => this.#setStatus(this.#status & ~REPLICA_STATUS.catchingUp))
   }
 
-  /** Syncs with a peer. `callback` is called when that is done, or when no peer has the store open. */
-  catchUp(callback: () => void): void {
+  /**
+   * Syncs with a peer. `callback` is called when that is done, or when no peer has the store open. It gets true if the
+   * only peer with the missing records has failed during the sync.
+   */
+  catchUp(callback: (wasInterrupted: boolean) => void): void {
     if (this.#catchUp !== undefined) return void this.#catchUp.callbacks.push(callback)
     const callbacks = [callback]
-    const task = new CatchUp(this, () => {
+    const task = new CatchUp(this, (wasInterrupted) => {
       this.#catchUp = undefined
-      for (const done of callbacks) done()
+      if (!this.replica.isComplete) this.#env.emit({ type: 'store-incomplete' })
+      for (const done of callbacks) done(wasInterrupted)
     })
     this.#catchUp = { task, callbacks }
     this.findPeers()
@@ -127,14 +136,14 @@ export class MultiplexedStore {
 
   /**
    * Hands all records over to a peer. From now on, this replica confirms nothing to its peers.
-   * @param callback - Called with true when a peer has confirmed, or with false if no peer can.
+   * @param callback - Called when a peer has confirmed, or no peer can.
    */
-  handOver(callback: (isConfirmed: boolean) => void): void {
+  handOver(callback: (result: HandoverResult) => void): void {
     this.replica.leave()
     this.#setStatus(this.#status | REPLICA_STATUS.leaving)
-    this.#handover = new Handover(this, (this.#status & REPLICA_STATUS.durable) !== 0, (isConfirmed) => {
+    this.#handover = new Handover(this, (this.#status & REPLICA_STATUS.durable) !== 0, (result) => {
       this.#handover = undefined
-      callback(isConfirmed)
+      callback(result)
     })
     this.findPeers()
   }
