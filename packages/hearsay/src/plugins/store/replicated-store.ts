@@ -221,7 +221,8 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
    * Resolves when this node has joined the cluster and synced with a peer, or has found that no peer has the store
    * open.
    *
-   * @throws {HearsayError} `ERR_FILE` after a storage failure; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` if the only complete replica failed during the sync and has not returned
+   *   within 30 seconds; `ERR_FILE` after a storage failure; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * await store.ready({ signal: AbortSignal.timeout(10_000) })
    */

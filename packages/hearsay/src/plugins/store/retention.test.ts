@@ -125,6 +125,20 @@ describe('a deleted key', () => {
     },
   )
 
+  it('stays deleted if the returning replica had overwritten it without sharing that', async () => {
+    const cluster = new Cluster()
+    const [a, c] = await cluster.startAll(2, ['kept', 'token'])
+    cluster.net.partition([a.node], [c.node])
+    for (const key of ['kept', 'token', 'token']) await c.store.set(key, 'unshared')
+    await c.node.close()
+    await cluster.net.advance(1000)
+    await a.store.delete('token')
+    await cluster.pass(33 * DAY_MS)
+    const back = await cluster.start(a, c)
+    expect([await cluster.converge(a, back), keysOf(back.store.quarantine)]).toEqual([['kept'], ['token']])
+    expect(a.store.get('kept')?.text).toBe('unshared')
+  })
+
   it('stays deleted if stale replicas and a newcomer meet each other before the cluster', async () => {
     const cluster = new Cluster()
     const [a, c, d] = await cluster.startAll(3, ['kept', 'token'])
@@ -299,6 +313,24 @@ describe('an old copy of a store', () => {
   })
 })
 
+describe('a replica that rejects records because it is full', () => {
+  it('does not take them for deleted, and does not fetch them every second', async () => {
+    const cluster = new Cluster({ maxKeys: 2 })
+    const replicas = [await cluster.start()]
+    while (replicas.length < 5) replicas.push(await cluster.start(replicas[0]))
+    await Promise.all(replicas.flatMap(({ store }, i) => [store.set(`a${i}`, ''), store.set(`b${i}`, '')]))
+    await cluster.net.advance(1000)
+    for (const [i, { store }] of replicas.entries()) await store.set(`b${i}`, 'again').then(() => store.delete('other'))
+    await cluster.pass(33 * DAY_MS)
+    const received = (): number => replicas.reduce((sum, { node }) => sum + (node.stores()[0]?.recordsReceived ?? 0), 0)
+    const before = received()
+    await cluster.net.advance(60_000)
+    expect(new Set(replicas.flatMap(({ store }) => keysOf(store))).size).toBe(10)
+    expect(replicas.map(({ store }) => store.quarantine.size)).toEqual([0, 0, 0, 0, 0])
+    expect(received() - before).toBeLessThan(150)
+  })
+})
+
 describe('expired keys', () => {
   // regression: expired-keys-fill-store
   it('count toward no limit, and leave nothing behind', async () => {
@@ -333,6 +365,15 @@ describe('expired keys', () => {
 })
 
 describe('a wrong clock', () => {
+  it('keeps a replica from confirming a value that it has expired too early', async () => {
+    const cluster = new Cluster()
+    const [a, b] = await cluster.startAll(2, [])
+    cluster.net.jumpClock(b.node, 2 * HOUR_MS)
+    const writing = a.store.set('key', 'value', { ttlMs: HOUR_MS, replicas: 2, timeoutMs: 2000 })
+    await expect(cluster.net.settle(writing)).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+    expect(await cluster.net.settle(a.node.leave())).toMatchObject({ unconfirmed: [{ name: 's' }] })
+  })
+
   // regression: clock-jump-poisons-writes
   it.each([DAY_MS, -DAY_MS, 3650 * DAY_MS, -60 * DAY_MS])(
     'loses no write, and is harmless after a jump of %i ms',

@@ -27,6 +27,8 @@ const BACKUP_PERIODS = 30
 /** The maximum number of callbacks that wait for the next comparison with one peer. */
 const MAX_QUEUED = 64
 const MAX_PEERS = 128
+/** The pause after a comparison in which records were rejected, because the next one would fetch them again. */
+const REJECTION_BACKOFF_MS = 15_000
 /** A page is merged in parts of this size, so that the decoded records are garbage before the next collection. */
 const MERGE_RECORDS = 256
 
@@ -87,6 +89,8 @@ export class StoreAntiEntropy {
   readonly #divergences = new BoundedMap<PeerId, Divergence>(MAX_PEERS)
   /** When each peer's history was last merged. */
   readonly #historyAt = new BoundedMap<PeerId, number>(MAX_PEERS)
+  /** The peers with records that this replica has rejected, and when to compare with each again. */
+  readonly #retryAt = new BoundedMap<PeerId, number>(MAX_PEERS)
   #last: StoreComparison | undefined
   /** The latest start time of a comparison that is complete. */
   #completeAsOf = Number.NEGATIVE_INFINITY
@@ -117,10 +121,11 @@ export class StoreAntiEntropy {
 
   /**
    * Returns whether a peer may have records from before `time` that this replica lacks: no comparison that started since
-   * then is complete, or one has been fetching records for several seconds.
+   * then is complete, one has been fetching records for several seconds, or a peer's records were rejected.
    */
   mayLag(time: number): boolean {
     const { sampler, regions } = this.#host
+    if (this.#retryAt.size > 0) return true
     if (this.#completeAsOf < time && sampler.neighbors.length + regions.remotePeers.length > 0) return true
     return [...this.#running.values()].some(
       ({ exchange, startedAt }) => exchange.result.missingLocally > 0 && this.#env.now() - startedAt > BACKLOG_MS,
@@ -186,6 +191,7 @@ export class StoreAntiEntropy {
   onPeerLost(peer: PeerId): void {
     const running = this.#running.get(peer)
     this.#historyAt.delete(peer)
+    this.#retryAt.delete(peer)
     if (running !== undefined) this.#end(running, undefined)
   }
 
@@ -200,8 +206,9 @@ export class StoreAntiEntropy {
     if (peer === undefined || this.#running.has(peer)) return
     const { records, priorities, wallMs } = this.#host
     const now = this.#env.now()
+    if (requests === undefined && now < (this.#retryAt.get(peer) ?? now)) return
     const isHistoryDue = now - (this.#historyAt.get(peer) ?? Number.NEGATIVE_INFINITY) >= HISTORY_INTERVAL_MS
-    const wantsHistory = requests !== undefined || isHistoryDue
+    const wantsHistory = requests !== undefined || isHistoryDue || records.firstSync.partialUntilMs > wallMs()
     const { callbacks = [], listsKeys = false } = requests ?? {}
     const exchange = new Exchange(records, { peer, priorities, wantsHistory, listsKeys, startedAtMs: wallMs() })
     const running = { exchange, callbacks, startedAt: now, sentAt: now, timer: 0 }
@@ -266,7 +273,10 @@ export class StoreAntiEntropy {
     const { exchange } = running
     const { records } = this.#host
     const { result } = exchange
-    if (result.isComplete) this.#adoptHistory(exchange)
+    if (result.isComplete) {
+      this.#retryAt.delete(result.peer)
+      this.#adoptHistory(exchange, result)
+    } else this.#retryAt.set(result.peer, this.#env.now() + REJECTION_BACKOFF_MS)
     records.write([], () => {
       if (!this.#isRunning(running)) return
       const { keys: _keys, isComplete: _isComplete, ...comparison } = result
@@ -282,12 +292,16 @@ export class StoreAntiEntropy {
     })
   }
 
-  #adoptHistory({ history, peerRecords, options }: Exchange): void {
+  #adoptHistory(
+    { history, peerRecords, options }: Exchange,
+    { missingLocally, missingRemotely }: StoreComparison,
+  ): void {
     const { records, wallMs } = this.#host
     if (history === undefined || !records.history.mergeSettled(history)) return
     this.#historyAt.set(options.peer, this.#env.now())
-    if (history.partialUntilMs > history.wallMs) records.firstSync.onPartial(wallMs(), history.partialUntilMs)
-    else if (peerRecords > 0) records.firstSync.onComplete()
+    if (history.partialUntilMs <= history.wallMs) {
+      if (peerRecords > 0) records.firstSync.onComplete()
+    } else if (missingLocally > missingRemotely) records.firstSync.onPartial(wallMs(), history.partialUntilMs)
   }
 
   #end(running: Running, result: ReplicaDifference | undefined): void {

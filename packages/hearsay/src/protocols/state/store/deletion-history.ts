@@ -1,3 +1,4 @@
+import type { HybridTimestamp } from '../clocks/timestamp.ts'
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
 import { readChecked, withChecksum } from './checksum.ts'
@@ -141,12 +142,15 @@ export class DeletionHistory {
     this.#isSettledDirty = true
   }
 
-  /** Returns whether a version that this replica does not have may have been deleted by a purged tombstone. */
-  mayBeDeleted(version: Version): boolean {
-    const { wallMs, node } = version.stamp
-    return (
-      wallMs < this.#settled.timeMs && this.#outlivesTombstone(version) && wallMs < this.#settled.replaced.timeOf(node)
-    )
+  /**
+   * Returns whether a version that this replica does not have may have been deleted by a purged tombstone.
+   * @param hasKey - Whether this replica has a record of the key. If not, it is enough that it once had the key.
+   */
+  mayBeDeleted(version: Version, hasKey = false): boolean {
+    const { stamp, origin } = version
+    if (stamp.wallMs >= this.#settled.timeMs || !this.#outlivesTombstone(version)) return false
+    const wasReplaced = ({ wallMs, node }: HybridTimestamp): boolean => wallMs < this.#settled.replaced.timeOf(node)
+    return wasReplaced(stamp) || (!hasKey && origin !== undefined && wasReplaced(origin))
   }
 
   /** Makes the older generation of recent entries take effect. */

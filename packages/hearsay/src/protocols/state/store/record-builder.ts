@@ -146,7 +146,13 @@ export class RecordBuilder {
     const { key, value, seen } = one
     const isPlain = dependencies === undefined && (before === undefined || !hasDependencies(before))
     const all = isPlain ? undefined : this.#allDependencies(before, one, dependencies)
-    const latest = { stamp, untilMs: this.#expiryTime(one), value, dependencies: all }
+    const latest = {
+      stamp,
+      untilMs: this.#expiryTime(one),
+      value,
+      origin: value && originOf(before),
+      dependencies: all,
+    }
     const keepsAll = this.#host.policies.keepsAll(key)
     const record = applyWrite(before, key, latest, keepsAll, keepsAll || !before?.keepsAll ? seen : undefined)
     const encoded = record.versions.length <= MAX_VERSIONS ? encodeRecord(record) : undefined
@@ -182,4 +188,10 @@ export class RecordBuilder {
       )
     return dependencies
   }
+}
+
+/** Returns the write that created a key, unless the key has no value. */
+function originOf(record: EncodedRecord | undefined): HybridTimestamp | undefined {
+  const latest = record?.versions[0]
+  return latest?.value === undefined ? undefined : (latest.origin ?? latest.stamp)
 }

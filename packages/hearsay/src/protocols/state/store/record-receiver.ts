@@ -20,6 +20,8 @@ export interface Reception {
   readonly changes: readonly Change[]
   /** The records that were ignored because they may have been deleted long ago. */
   readonly obsolete: readonly EncodedRecord[]
+  /** When the earliest of the received values expired, by this node's clock. Infinity if none has. */
+  readonly firstExpiryMs: number
   /** The records that were corrupt, invalid or over a limit. */
   readonly rejected: readonly { readonly key: string | undefined; readonly reason: string }[]
 }
@@ -33,6 +35,7 @@ export function receiveRecords(
   const [received, obsolete]: [EncodedRecord[], EncodedRecord[]] = [[], []]
   const rejected: Reception['rejected'][number][] = []
   const changes = new Map<string, Change>()
+  let firstExpiryMs = Number.POSITIVE_INFINITY
   let room = RECEIVED_KEYS_FACTOR * maxKeys - table.totals.live
   for (const bytes of records) {
     const theirs = decode(bytes, nowMs)
@@ -41,6 +44,8 @@ export function receiveRecords(
       continue
     }
     received.push(theirs)
+    for (const { value, untilMs } of theirs.versions)
+      if (untilMs <= nowMs && value !== undefined) firstExpiryMs = Math.min(firstExpiryMs, untilMs)
     const { key } = theirs
     const earlier = changes.get(key)
     const ours = earlier === undefined ? table.read(key) : earlier.after
@@ -59,7 +64,7 @@ export function receiveRecords(
       rejected.push({ key, reason: `the store has ${RECEIVED_KEYS_FACTOR} times as many keys as maxKeys (${maxKeys})` })
     else changes.set(key, { key, before: earlier === undefined ? ours : earlier.before, after })
   }
-  return { received, changes: [...changes.values()], obsolete, rejected }
+  return { received, changes: [...changes.values()], obsolete, firstExpiryMs, rejected }
 }
 
 function merge(
@@ -84,7 +89,7 @@ function mayBeDeleted(
 ): boolean {
   if (ours !== undefined && !ours.keepsAll) return false
   for (const version of theirs.versions) {
-    if (!table.history.mayBeDeleted(version) || version.untilMs <= nowMs) continue
+    if (!table.history.mayBeDeleted(version, ours !== undefined) || version.untilMs <= nowMs) continue
     if (ours === undefined ? !table.isDamaged(theirs.key) : !hasSeen(ours, version.stamp)) return true
   }
   return false

@@ -14,7 +14,7 @@ const SAMPLE: StoreRecord = {
   key: 'stock/äpfel',
   versions: [
     { stamp: at(9, 2), untilMs: Number.POSITIVE_INFINITY, value: bytes('five') },
-    { stamp: at(8, 1), untilMs: 500, value: undefined },
+    { stamp: at(8, 1), untilMs: 500, value: undefined, origin: at(2, 5) },
   ],
   seen: [at(8, 1), at(9, 2), at(3, 7)],
   keepsAll: true,

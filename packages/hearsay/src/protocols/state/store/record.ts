@@ -35,10 +35,10 @@ export interface EncodedRecord extends StoreRecord {
 /** The maximum number of concurrent versions of a key. */
 export const MAX_VERSIONS = 4096
 
-/** The high four bits of the first byte. Any change to the encoding needs a new format number. */
-const FORMAT = 2
-/** The low four bits of the first byte. */
-const FLAGS = { keepsAll: 1, hasDependencies: 2, hasReplaced: 4, hasLists: 8 } as const
+/** The high three bits of the first byte. Any change to the encoding needs a new format number. */
+const FORMAT = 1
+/** The low five bits of the first byte. */
+const FLAGS = { keepsAll: 1, hasDependencies: 2, hasReplaced: 4, hasLists: 8, hasOrigins: 16 } as const
 
 /** Returns whether any version of a record carries a dependency list. */
 export function hasDependencies({ versions }: Pick<StoreRecord, 'versions'>): boolean {
@@ -64,28 +64,31 @@ export function encodeRecord(record: StoreRecord): EncodedRecord {
   const others = isSingle ? [] : seen.filter((stamp) => !includesWrite(versions, stamp))
   const lists = hasDependencies(record) ? versions.map(encodeDependencies) : undefined
   const hasLists = versions.length > 1 || others.length > 0
+  const hasOrigins = versions.some(({ origin }) => origin !== undefined)
   const keyBytes = utf8Length(key)
   let size = 1 + varintLength(keyBytes) + keyBytes + CHECKSUM_BYTES
   if (replacedUntilMs > 0) size += varintLength(timeToWire(replacedUntilMs))
   if (hasLists) size += varintLength(versions.length) + varintLength(others.length) + TIMESTAMP_BYTES * others.length
-  for (const version of versions) size += versionBytes(version)
+  for (const version of versions) size += versionBytes(version) + Number(hasOrigins)
   for (const list of lists ?? []) size += varintLength(list.length) + list.length
 
   const bytes = allocate(size)
-  bytes[0] = (FORMAT << 4) | flagsOf(record, lists !== undefined, hasLists)
+  bytes[0] = (FORMAT << 5) | flagsOf(record, lists !== undefined, hasLists) | (hasOrigins ? FLAGS.hasOrigins : 0)
   let at = writeUtf8(key, bytes, writeVarint(keyBytes, bytes, 1))
   if (replacedUntilMs > 0) at = writeVarint(timeToWire(replacedUntilMs), bytes, at)
   if (hasLists) at = writeVarint(others.length, bytes, writeVarint(versions.length, bytes, at))
   for (const stamp of others) at = putTimestamp(stamp, bytes, at)
   const copies = versions.map((version, i): Version => {
-    const { stamp, untilMs, value } = version
+    const { stamp, untilMs, value, origin } = version
     at = writeVarint(timeToWire(untilMs), bytes, putTimestamp(stamp, bytes, at))
     at = writeVarint(value === undefined ? 0 : value.length + 1, bytes, at)
     const copy = value && bytes.subarray(at, at + value.length)
     if (value !== undefined) at = put(value, bytes, at)
+    if (hasOrigins) bytes[at++] = origin === undefined ? 0 : 1
+    if (origin !== undefined) at = putTimestamp(origin, bytes, at)
     const list = lists?.[i]
     if (list !== undefined) at = put(list, bytes, writeVarint(list.length, bytes, at))
-    return { stamp, untilMs, value: copy, dependencies: version.dependencies }
+    return { stamp, untilMs, value: copy, origin, dependencies: version.dependencies }
   })
   writeChecksum(bytes)
   return { key, versions: copies, seen, keepsAll, replacedUntilMs, bytes, id: checksumOf(bytes) }
@@ -100,7 +103,7 @@ export function decodeRecord(bytes: Uint8Array, expectedKey?: string): EncodedRe
   if (!hasChecksum(bytes)) throw new DecodeError('record checksum mismatch', bytes.length)
   const from = new VarintReader(bytes, 1, bytes.length - CHECKSUM_BYTES)
   const flags = bytes[0] as number
-  if (flags >> 4 !== FORMAT) throw new DecodeError(`unknown record format ${flags >> 4}`, 0)
+  if (flags >> 5 !== FORMAT) throw new DecodeError(`unknown record format ${flags >> 5}`, 0)
   const key = readKey(bytes, from, expectedKey)
   const replacedUntilMs = flags & FLAGS.hasReplaced ? timeFromWire(from.next()) : 0
   const count = flags & FLAGS.hasLists ? from.next() : 1
@@ -108,7 +111,7 @@ export function decodeRecord(bytes: Uint8Array, expectedKey?: string): EncodedRe
   if (!(count >= 1 && count <= MAX_VERSIONS)) throw new DecodeError(`a record cannot have ${count} versions`, 0)
   const keepsAll = (flags & FLAGS.keepsAll) !== 0
   const others = otherCount === 0 ? undefined : readStamps(bytes, from, otherCount)
-  const versions = readVersions(bytes, from, count, (flags & FLAGS.hasDependencies) !== 0)
+  const versions = readVersions(bytes, from, count, flags)
   if (!from.isAtEnd) throw new DecodeError('the record is truncated or has trailing bytes', bytes.length)
   const stamps = count === 1 ? [(versions[0] as Version).stamp] : versions.map(({ stamp }) => stamp)
   const seen = latestByClock(others === undefined ? stamps : [...others, ...stamps])
@@ -140,8 +143,8 @@ function flagsOf({ keepsAll, replacedUntilMs }: StoreRecord, hasDependencyLists:
   )
 }
 
-function versionBytes({ untilMs, value }: Version): number {
-  const head = TIMESTAMP_BYTES + varintLength(timeToWire(untilMs))
+function versionBytes({ untilMs, value, origin }: Version): number {
+  const head = (origin === undefined ? 1 : 2) * TIMESTAMP_BYTES + varintLength(timeToWire(untilMs))
   return head + (value === undefined ? 1 : varintLength(value.length + 1) + value.length)
 }
 
@@ -193,10 +196,10 @@ function readStamps(bytes: Uint8Array, from: VarintReader, count: number): Hybri
   return stamps
 }
 
-function readVersions(bytes: Uint8Array, from: VarintReader, count: number, hasLists: boolean): Version[] {
-  const versions = [readVersion(bytes, from, hasLists)] // an empty array would grow by 17 slots
+function readVersions(bytes: Uint8Array, from: VarintReader, count: number, flags: number): Version[] {
+  const versions = [readVersion(bytes, from, flags)] // an empty array would grow by 17 slots
   while (versions.length < count) {
-    const version = readVersion(bytes, from, hasLists)
+    const version = readVersion(bytes, from, flags)
     if (compareVersions(versions.at(-1) as Version, version) <= 0)
       throw new DecodeError('a version is out of order', from.at)
     versions.push(version)
@@ -205,14 +208,16 @@ function readVersions(bytes: Uint8Array, from: VarintReader, count: number, hasL
 }
 
 /** A truncated field leaves the reader in its failed state, which the caller checks. */
-function readVersion(bytes: Uint8Array, from: VarintReader, hasList: boolean): Version {
+function readVersion(bytes: Uint8Array, from: VarintReader, flags: number): Version {
   const stamp = readStamp(bytes, from)
   const untilMs = timeFromWire(from.next())
   const length = from.next()
   const start = from.at
   if (length > 0) from.skip(length - 1)
   const value = length > 0 ? bytes.subarray(start, from.at) : undefined
-  return { stamp, untilMs, value, dependencies: hasList ? decodeDependencies(from.take(from.next())) : undefined }
+  const origin = flags & FLAGS.hasOrigins && from.byte() > 0 ? readStamp(bytes, from) : undefined
+  const dependencies = flags & FLAGS.hasDependencies ? decodeDependencies(from.take(from.next())) : undefined
+  return { stamp, untilMs, value, origin, dependencies }
 }
 
 function timeToWire(ms: number): number {

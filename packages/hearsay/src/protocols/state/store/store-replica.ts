@@ -491,12 +491,14 @@ export class StoreReplica implements Layer<StoreMessage> {
   /** Merges a peer's records, and tells the peer which of them are obsolete. */
   #merge(from: PeerId, records: readonly Uint8Array[]): Merged {
     const limits = { nowMs: this.#wallMs(), maxKeys: this.options.maxKeys }
-    const { received, changes, obsolete, rejected } = receiveRecords(this.#records, records, limits)
+    const { received, changes, obsolete, firstExpiryMs, rejected } = receiveRecords(this.#records, records, limits)
     for (const { key, reason } of rejected) this.#reject(from, key, reason)
     if (obsolete.length > 0)
       this.#bandwidth.send(from, { tag: STORE_TAGS.obsolete, keys: obsolete.map(({ key, id }) => ({ key, id })) })
     this.#commit(changes)
-    return { received, changed: recordsOf(changes), isComplete: rejected.length === 0 }
+    // A value that expired long ago here but not on the peer shows a wrong clock. The peer must not count it as stored.
+    const isComplete = rejected.length === 0 && firstExpiryMs >= limits.nowMs - this.options.maxClockSkewMs
+    return { received, changed: recordsOf(changes), isComplete }
   }
 
   #onPush(from: PeerId, { requestId, forwarding, records }: RecordPush): void {

@@ -9,6 +9,11 @@ export interface Version {
   readonly untilMs: number
   /** Undefined for a tombstone, including that of an expired value. */
   readonly value: Uint8Array | undefined
+  /**
+   * The write that created the key, if this write has replaced a value. If a replica has seen that write and no longer has
+   * the key, the key was deleted, perhaps after this write.
+   */
+  readonly origin?: HybridTimestamp | undefined
   /** Present if the write was made through a session or replaced such a write. */
   readonly dependencies?: readonly CausalDependency[] | undefined
 }
