@@ -1,8 +1,17 @@
 import { tmpdir } from 'node:os'
 import { resolve } from 'node:path'
-import { HearsayError, type HearsayNode, type OpenStoreOptions, type ReplicatedStore } from 'hearsay'
+import { HearsayError, type HearsayNode, type OpenStoreOptions, type ReplicatedStore, type StoreInfo } from 'hearsay'
 import { createFolder, fileError } from 'hearsay/internal'
-import { labelStoreFolder, listStoreFolders, storeFolder } from './store-folders.ts'
+import { nearest } from 'hearsay/internal/base'
+import { RequestError } from './http/request-error.ts'
+import {
+  hasLastingFolder,
+  labelStoreFolder,
+  listStoreFolders,
+  markStoreFolder,
+  removeStoreFolder,
+  storeFolder,
+} from './store-folders.ts'
 
 /** Options for a store that the agent opens. The store is persistent if the agent has a `dataDir`. */
 export type AgentStoreOptions = Omit<OpenStoreOptions, 'durable' | 'signal'>
@@ -13,18 +22,30 @@ const MAX_STORES = 64
 const FIRST_SYNC_TIMEOUT_MS = 5000
 const DEFAULT_STORE = 'default'
 
-/** An open store, and a promise that resolves after its first sync or after the timeout. */
+/** An open store, and a promise that resolves to true after its first sync, or to false after the timeout. */
 interface OpenedStore {
   readonly store: ReplicatedStore
-  readonly synced: Promise<void>
+  readonly synced: Promise<boolean>
 }
 
-/** The stores of an agent: those in its configuration or its data directory, and those opened on demand. */
+/** A store that is open or being opened. */
+interface Slot {
+  readonly opening: Promise<OpenedStore>
+  /** Whether the store is removed again if it is empty when its last user is done. */
+  isProvisional: boolean
+  users: number
+}
+
+/**
+ * The stores of an agent: those in its configuration or its data directory, and those opened on demand. Only an open
+ * store can find its peers, so a request opens any name. That store is provisional until it has a record.
+ */
 export class AgentStores {
   readonly #node: HearsayNode
   readonly #dataDir: string | undefined
   readonly #settings: ReadonlyMap<string, AgentStoreOptions>
-  readonly #opened = new Map<string, Promise<OpenedStore>>()
+  readonly #opened = new Map<string, Slot>()
+  readonly #removing = new Map<string, Promise<void>>()
 
   /** @param dataDir - The directory for persistent stores, or undefined to keep them in memory. */
   constructor(node: HearsayNode, dataDir: string | undefined, stores: Readonly<Record<string, AgentStoreOptions>>) {
@@ -50,52 +71,151 @@ export class AgentStores {
    */
   async openAtStartup(): Promise<void> {
     const saved = this.#dataDir === undefined ? [] : await listStoreFolders(this.#dataDir)
-    await Promise.all([...new Set([...this.#settings.keys(), ...saved])].map((name) => this.#open(name)))
+    const open = async (name: string): Promise<void> => {
+      const slot = this.#open(name)
+      slot.users++
+      await this.#release(slot, (await slot.opening).store)
+    }
+    await Promise.all([...new Set([...this.#settings.keys(), ...saved])].map(open))
   }
 
-  /** Returns whether a store has been opened. */
-  has(name: string): boolean {
-    return this.#opened.has(name)
+  /** Returns a store, opening it for good if necessary, after waiting briefly for its first sync. @throws {HearsayError} */
+  get(name: string = this.defaultName): Promise<ReplicatedStore> {
+    return this.#use(name, async (store, slot) => {
+      await this.#keep(name, slot)
+      return store
+    })
   }
 
-  /** Returns a store, opening it if necessary, after waiting briefly for its first sync. @throws {HearsayError} */
-  async get(name: string = this.defaultName): Promise<ReplicatedStore> {
+  /** Runs an action on a store that need not exist yet, such as a write or a watch. @throws {HearsayError} */
+  use<R>(name: string | undefined, action: (store: ReplicatedStore) => R): Promise<Awaited<R>> {
+    return this.#use(name ?? this.defaultName, (store) => action(store))
+  }
+
+  /** Like {@link useExisting}, but on an agent without configured stores, the default store always exists. */
+  useExistingOrDefault<R>(name: string | undefined, action: (store: ReplicatedStore) => R): Promise<Awaited<R>> {
+    const isImplicit = this.#settings.size === 0 && (name ?? DEFAULT_STORE) === DEFAULT_STORE
+    return isImplicit ? this.use(name, action) : this.useExisting(name, action)
+  }
+
+  /**
+   * Runs an action on a store that this agent or another member has.
+   * @throws {RequestError} `ERR_NO_SUCH_STORE`, or `ERR_UNAVAILABLE` if the other members could not be asked.
+   */
+  useExisting<R>(name: string | undefined, action: (store: ReplicatedStore) => R): Promise<Awaited<R>> {
+    return this.#use(name ?? this.defaultName, (store, slot, isSynced) => {
+      const hasPeers = (): boolean => (this.#infoOf(store)?.peers.length ?? 0) > 0
+      if (slot.isProvisional && this.#isEmpty(store) && !hasPeers()) throw this.#notFound(store.name, isSynced)
+      return action(store)
+    })
+  }
+
+  async #use<R>(
+    name: string,
+    action: (store: ReplicatedStore, slot: Slot, isSynced: boolean) => R,
+  ): Promise<Awaited<R>> {
+    const slot = await this.#acquire(name)
+    const { store, synced } = await slot.opening
+    try {
+      return await action(store, slot, (await synced) || store.syncedAt !== undefined)
+    } finally {
+      await this.#release(slot, store)
+    }
+  }
+
+  async #acquire(name: string): Promise<Slot> {
     const existing = this.#opened.get(name)
-    const isClosed = (await existing)?.store.isClosed === true
+    const isClosed = (await existing?.opening)?.store.isClosed === true
     if (isClosed && this.#opened.get(name) === existing) this.#opened.delete(name)
     if (!this.#opened.has(name) && this.#opened.size >= MAX_STORES)
       throw new HearsayError(
         'ERR_STORE_FULL',
         `cannot open store "${name}": the limit of ${MAX_STORES} open stores has been reached`,
       )
-    const { store, synced } = await (this.#opened.get(name) ?? this.#open(name))
-    await synced
-    return store
+    const slot = this.#opened.get(name) ?? this.#open(name)
+    slot.users++
+    return slot
   }
 
-  #open(name: string): Promise<OpenedStore> {
-    const opening = this.#openStore(name).then((store) => ({ store, synced: waitForFirstSync(store) }))
-    this.#opened.set(name, opening)
+  /** If the agent stops before a provisional folder is removed, its mark makes the next start remove it. */
+  async #release(slot: Slot, store: ReplicatedStore): Promise<void> {
+    const { name } = store
+    slot.users--
+    if (!slot.isProvisional || store.isClosed) return
+    if (!this.#isEmpty(store)) return this.#keep(name, slot).catch(() => {}) // the mark on a store with records is ignored
+    if (slot.users > 0) return
+    this.#opened.delete(name)
+    const removing = this.#remove(store).catch(() => {})
+    this.#removing.set(name, removing)
+    await removing
+    this.#removing.delete(name)
+  }
+
+  /** Once it is closing, the replica confirms no writes, so no peer relies on a record that arrives meanwhile. */
+  async #remove(store: ReplicatedStore): Promise<void> {
+    await store.close({ signal: AbortSignal.abort() })
+    if (this.#dataDir !== undefined) await removeStoreFolder(this.#dataDir, store.name)
+  }
+
+  async #keep(name: string, slot: Slot): Promise<void> {
+    if (!slot.isProvisional) return
+    slot.isProvisional = false
+    if (this.#dataDir !== undefined) await markStoreFolder(this.#dataDir, name, false)
+  }
+
+  #infoOf({ name }: ReplicatedStore): StoreInfo | undefined {
+    return this.#node.stores().find((info) => info.name === name)
+  }
+
+  #isEmpty(store: ReplicatedStore): boolean {
+    const info = this.#infoOf(store)
+    return info !== undefined && info.size + info.tombstones + info.quarantined === 0
+  }
+
+  #notFound(name: string, isSynced: boolean): RequestError {
+    const known = [...this.#opened].flatMap(([other, { isProvisional }]) => (isProvisional ? [] : other))
+    const hint = known.length === 0 ? '' : `; did you mean "${nearest(name, known)}"?`
+    if (isSynced) return new RequestError(404, 'ERR_NO_SUCH_STORE', `store "${name}" not found on any member${hint}`)
+    const problem = 'the agent has not joined its cluster, or some members did not respond'
+    return new RequestError(504, 'ERR_UNAVAILABLE', `store "${name}" is not on this agent, and ${problem}${hint}`)
+  }
+
+  #open(name: string): Slot {
+    const opening = this.#openStore(name).then(({ store, isProvisional }) => {
+      slot.isProvisional = isProvisional
+      return { store, synced: waitForFirstSync(store) }
+    })
+    const slot: Slot = { opening, isProvisional: true, users: 0 }
+    this.#opened.set(name, slot)
     opening.catch(() => this.#opened.delete(name))
-    return opening
+    return slot
   }
 
-  async #openStore(name: string): Promise<ReplicatedStore> {
+  /** A folder that exists without the mark is never provisional, and so is never removed. */
+  async #openStore(name: string): Promise<{ readonly store: ReplicatedStore; readonly isProvisional: boolean }> {
+    await this.#removing.get(name)
     const dataDir = this.#dataDir
-    const durable = dataDir === undefined ? undefined : storeFolder(dataDir, name)
-    const store = await this.#node.store(name, { ...this.#settings.get(name), durable })
+    const settings = this.#settings.get(name)
+    if (dataDir === undefined)
+      return { store: await this.#node.store(name, settings), isProvisional: settings === undefined }
+    const isProvisional = settings === undefined && !(await hasLastingFolder(dataDir, name))
+    const store = await this.#node.store(name, { ...settings, durable: storeFolder(dataDir, name) })
     try {
-      if (dataDir !== undefined) await labelStoreFolder(dataDir, name)
+      await labelStoreFolder(dataDir, name)
+      await markStoreFolder(dataDir, name, isProvisional)
     } catch (error) {
       await store.close()
       throw error
     }
-    return store
+    return { store, isProvisional }
   }
 }
 
-async function waitForFirstSync(store: ReplicatedStore): Promise<void> {
-  await store.ready({ signal: AbortSignal.timeout(FIRST_SYNC_TIMEOUT_MS) }).catch(() => {}) // on timeout, serve the local data
+function waitForFirstSync(store: ReplicatedStore): Promise<boolean> {
+  return store.ready({ signal: AbortSignal.timeout(FIRST_SYNC_TIMEOUT_MS) }).then(
+    () => true,
+    () => false, // serve the local data
+  )
 }
 
 /** Creates the data directory if it is missing. Its parent must exist. @throws {HearsayError} */

@@ -269,7 +269,10 @@ export class Agent implements AsyncDisposable {
     this.#readiness.leave()
     this.#leaving ??= this.node.leave({ timeoutMs: this.#options.leaveTimeoutMs }).then((result) => {
       const unconfirmed = result.unconfirmed.map(({ kind, name }) => `${kind} ${name}`)
-      if (unconfirmed.length > 0) this.#log.error({ unconfirmed }, 'left the cluster with data that no peer confirmed')
+      if (result.unconfirmed.some(({ isOnDisk }) => !isOnDisk))
+        this.#log.error({ unconfirmed }, 'left the cluster with data that no peer confirmed')
+      else if (unconfirmed.length > 0)
+        this.#log.warn({ unconfirmed }, 'left the cluster with data that no peer confirmed, but that remains on disk')
       return result
     })
     return this.#leaving

@@ -1,4 +1,4 @@
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { HearsayError } from 'hearsay'
 import { fileError, NODE_FILES, writeFileAtomically } from 'hearsay/internal'
@@ -10,6 +10,8 @@ const HASHED_NAME = /^~[0-9a-f]{64}$/
 const DATABASE_FILE = 'records.mdb'
 /** Holds the store's name in a folder that is named after its hash. */
 const NAME_FILE = 'name'
+/** Marks the folder of a store that a request has opened, and that had no records then. */
+const PROVISIONAL_FILE = 'provisional'
 
 /** Returns a store's folder, which has the store's name if that is safe, and otherwise its hash. */
 export function storeFolder(dataDir: string, store: string): string {
@@ -21,6 +23,29 @@ export async function labelStoreFolder(dataDir: string, store: string): Promise<
   const path = join(storeFolder(dataDir, store), NAME_FILE)
   if (SAFE_NAME.test(store) || (await NODE_FILES.stat(path)) !== undefined) return
   await writeFileAtomically(NODE_FILES, path, Date.now(), (write) => write(encodeUtf8(store)))
+}
+
+/** Marks a store's existing folder as provisional, or removes the mark. @throws {HearsayError} `ERR_FILE` */
+export async function markStoreFolder(dataDir: string, store: string, isProvisional: boolean): Promise<void> {
+  const path = join(storeFolder(dataDir, store), PROVISIONAL_FILE)
+  await (isProvisional ? writeFile(path, '') : rm(path, { force: true })).catch((error: unknown) => {
+    throw fileError(error, path)
+  })
+}
+
+/** Returns whether a store has a folder that is not marked as provisional. @throws {HearsayError} `ERR_FILE` */
+export async function hasLastingFolder(dataDir: string, store: string): Promise<boolean> {
+  const folder = storeFolder(dataDir, store)
+  try {
+    return (await NODE_FILES.stat(folder)) !== undefined && !(await readdir(folder)).includes(PROVISIONAL_FILE)
+  } catch (error) {
+    throw fileError(error, folder)
+  }
+}
+
+/** Removes the folder of a closed store. */
+export function removeStoreFolder(dataDir: string, store: string): Promise<void> {
+  return rm(storeFolder(dataDir, store), { recursive: true, force: true })
 }
 
 /** Returns the names of the stores in a data directory. @throws {HearsayError} `ERR_FILE` */

@@ -105,6 +105,8 @@ export type {
   BackupReader,
   BackupResult,
   BackupWriter,
+  KeySelection,
+  RestoreChange,
   RestoreOptions,
   RestoreResult,
 } from './plugins/store/backup-api.ts'

@@ -30,6 +30,7 @@ export { formatValue, integerInRange, list, object } from './sim/check.ts'
 // Backup files, which the CLI reads and writes on its own machine
 export { NODE_FILES } from './platform/node-files.ts'
 export { fileChunks, readFileChunks, writeFileAtomically } from './host/file-chunks.ts'
+export { writeBackupFile } from './plugins/store/backup-file.ts'
 export { BackupDecoder } from './plugins/store/backup-format.ts'
 export { hasValue } from './protocols/state/store/record.ts'
 

@@ -24,7 +24,7 @@ export async function openStore(node: HearsayNode, name: string): Promise<Replic
     choose: (choice) => chooseWrite(store, choice),
     emptyQuarantine: (updates) => ({
       updates,
-      run: () => Promise.all([...updates.map(({ key }) => quarantine.restore(key)), quarantine.discard()]),
+      run: () => Promise.all([...updates.map(({ key }) => quarantine.restore({ keys: [key] })), quarantine.discard()]),
     }),
   }
 }

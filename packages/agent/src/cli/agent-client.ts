@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http'
-import type { Delivery, OrderName, OverflowPolicy, QueryOptions, RemoveOptions } from 'hearsay'
+import type { KeySelection, Delivery, OrderName, OverflowPolicy, QueryOptions, RemoveOptions } from 'hearsay'
 import { escapeForTerminal } from 'hearsay/internal/base'
 import type {
   AlertsResponse,
@@ -67,6 +67,9 @@ export interface StoredKey {
   readonly key: string
 }
 
+/** Some keys of a store. */
+type StoreSelection = Pick<StoredKey, 'store'> & KeySelection
+
 /** A key prefix in a store. */
 export interface StorePrefix {
   readonly store?: string
@@ -79,7 +82,7 @@ export interface TagChanges {
   readonly delete: readonly string[]
 }
 
-type Query = Readonly<Record<string, string | undefined>>
+type Query = Readonly<Record<string, string | readonly string[] | undefined>>
 
 /**
  * A client for the agent's HTTP API.
@@ -237,8 +240,8 @@ export class AgentClient {
   }
 
   /** Yields the chunks of a backup. */
-  async *backUpStore(query: Pick<StoredKey, 'store'>, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-    const response = await this.#send('GET', withQuery('store/backup', { ...query }), undefined, signal)
+  async *backUpStore(query: Query, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    const response = await this.#send('GET', withQuery('store/backup', query), undefined, signal)
     try {
       yield* response as AsyncIterable<Uint8Array>
     } catch (cause) {
@@ -253,12 +256,12 @@ export class AgentClient {
     return this.#stream(withQuery('store/restore', query), { method: 'POST', body: backup })
   }
 
-  /** Yields the quarantined entries under a prefix. */
-  quarantinedEntries(query: StorePrefix): AsyncGenerator<EntryLine> {
-    return this.#stream(withQuery('store/quarantine', { ...query }))
+  /** Yields the quarantined entries that are selected. */
+  quarantinedEntries({ keys, ...query }: StoreSelection): AsyncGenerator<EntryLine> {
+    return this.#stream(withQuery('store/quarantine', { ...query, key: keys }))
   }
 
-  releaseQuarantined(action: 'restore' | 'discard', query: StorePrefix): Promise<QuarantineResponse> {
+  releaseQuarantined(action: 'restore' | 'discard', query: StoreSelection): Promise<QuarantineResponse> {
     return this.#request('POST', `store/quarantine/${action}`, query)
   }
 
@@ -372,7 +375,9 @@ export class AgentClient {
 const REQUEST_TIMEOUT_MS = 60_000
 
 function withQuery(path: string, query: Query): string {
-  const defined = Object.entries(query).filter((entry): entry is [string, string] => entry[1] !== undefined)
+  const defined = Object.entries(query).flatMap(([name, values = []]) =>
+    [values].flat().map((value): [string, string] => [name, value]),
+  )
   return defined.length === 0 ? path : `${path}?${new URLSearchParams(defined).toString()}`
 }
 
@@ -393,6 +398,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   ERR_BAD_OPTION: EXIT.usage,
   ERR_BAD_KEY: EXIT.usage,
   ERR_KEY_IN_USE: EXIT.refused,
+  ERR_NOT_CAUGHT_UP: EXIT.refused,
   ERR_NO_SUCH_KEY: EXIT.notFound,
   ERR_NO_SUCH_STORE: EXIT.notFound,
   ERR_TIMEOUT: EXIT.timeout,

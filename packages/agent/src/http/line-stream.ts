@@ -14,6 +14,7 @@ export class LineStream {
     this.closed = closed.signal
     raw.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' })
     raw.flushHeaders()
+    if (raw.destroyed) closed.abort()
     raw.once('close', () => closed.abort())
   }
 

@@ -1,4 +1,4 @@
-import type { RestoreOptions } from 'hearsay'
+import type { KeySelection, RestoreOptions } from 'hearsay'
 import * as v from 'valibot'
 import { hasAtMostOnePayload, BOTH_PAYLOADS_MESSAGE, payloadFields, type PayloadBody } from './bodies.ts'
 
@@ -31,24 +31,60 @@ export const deleteQuery: v.GenericSchema<unknown, StoreSelector & WriteAck & { 
   timeoutMs: numberText,
 })
 
+const flagText = v.optional(
+  v.pipe(
+    v.picklist(['true', 'false']),
+    v.transform((flag) => flag === 'true'),
+  ),
+)
+/** A query parameter that may be repeated. */
+const repeatedText = v.optional(
+  v.pipe(
+    v.unknown(),
+    v.transform((values) => [values].flat()),
+    v.array(text),
+  ),
+)
+
+/** The repeatable `key` parameter, which selects exact keys. */
+interface KeyParameters {
+  readonly key?: string[] | undefined
+}
+
 /** `GET store/backup`. */
-export const backupQuery: v.GenericSchema<unknown, StoreSelector> = v.strictObject({ store })
+export const backupQuery: v.GenericSchema<unknown, StoreSelector & { force?: boolean | undefined }> = v.strictObject({
+  store,
+  force: flagText,
+})
 
 /** `POST store/restore`. */
 export const restoreQuery: v.GenericSchema<
   unknown,
-  StoreSelector & Pick<RestoreOptions, 'mode' | 'prefix' | 'fromStore'>
+  StoreSelector & KeyParameters & Pick<RestoreOptions, 'mode' | 'prefix' | 'fromStore' | 'dryRun'>
 > = v.strictObject({
   store,
   mode: v.optional(v.picklist(['merge', 'overwrite'])),
   prefix: v.optional(text),
+  key: repeatedText,
   fromStore: store,
+  dryRun: flagText,
+})
+
+/** `GET store/quarantine`. */
+export const quarantineQuery: v.GenericSchema<unknown, StoreSelector & KeyParameters & Pick<KeySelection, 'prefix'>> =
+  v.strictObject({ store, prefix: v.optional(text), key: repeatedText })
+
+/** `POST store/quarantine/restore` and `POST store/quarantine/discard`. */
+export const quarantineBody: v.GenericSchema<unknown, StoreSelector & KeySelection> = v.strictObject({
+  store,
+  prefix: v.optional(text),
+  keys: v.optional(v.array(text)),
 })
 
 /** `GET store`. */
 export const keyQuery: v.GenericSchema<unknown, StoreSelector & { key: string }> = v.strictObject({ store, key: text })
 
-/** `GET store/entries`, and the quarantine routes. */
+/** `GET store/entries`. */
 export const entriesQuery: v.GenericSchema<unknown, StoreSelector & { prefix: string }> = v.strictObject({
   store,
   prefix: v.optional(text, ''),

@@ -2,6 +2,7 @@ import type {
   ComparisonInfo,
   KeyDifference,
   LastWrite,
+  RestoreChange,
   RestoreResult,
   StoredChange,
   StoredEntry,
@@ -65,9 +66,10 @@ export interface KeyDifferenceLine extends Pick<KeyDifference, 'key'> {
   readonly remote: LastWrite | null
 }
 
-/** One line of `POST store/restore`. The last one is `done` or `error`. */
+/** One line of `POST store/restore`. Only a dry run has `change` lines. The last one is `done` or `error`. */
 export type RestoreLine =
   | { readonly type: 'progress'; readonly records: number; readonly totalRecords: number }
+  | ({ readonly type: 'change' } & RestoreChange)
   | ({ readonly type: 'done' } & RestoreResult)
   | { readonly type: 'error'; readonly code: string; readonly message: string }
 

@@ -40,17 +40,16 @@ export function addStoreRoutes(http: FastifyInstance, node: HearsayNode, stores:
   addKeyRoutes(http, stores)
   http.get('/v1/hearsay/store/entries', (request, reply) => {
     const { store, prefix } = validate(entriesQuery, request.query)
-    return stores.get(store).then((open) => sendLines(toEntryLines(open.entries(prefix)), reply))
+    return stores.useExistingOrDefault(store, (open) => sendLines(toEntryLines(open.entries(prefix)), reply))
   })
   http.get('/v1/hearsay/store/watch', (request, reply) => {
     const { store, prefix, since } = validate(watchQuery, request.query)
-    return stores.get(store).then((open) => sendChanges(open, prefix, since, reply))
+    return stores.use(store, (open) => sendChanges(open, prefix, since, reply))
   })
   http.post('/v1/hearsay/store/compare', (request): Promise<DifferenceResponse> => {
     const { store, with: member } = validate(compareBody, request.body)
     return stores
-      .get(store)
-      .then((open) => open.compare(member).catch(rethrowCompareError))
+      .useExistingOrDefault(store, (open) => open.compare(member).catch(rethrowCompareError))
       .then(toDifferenceResponse)
   })
 }
@@ -64,16 +63,16 @@ function rethrowCompareError(error: unknown): never {
 function addKeyRoutes(http: FastifyInstance, stores: AgentStores): void {
   http.get('/v1/hearsay/store', (request): Promise<EntryResponse> => {
     const { store, key } = validate(keyQuery, request.query)
-    return stores.get(store).then((open) => read(open, key))
+    return stores.useExistingOrDefault(store, (open) => read(open, key))
   })
   http.put('/v1/hearsay/store', { bodyLimit: VALUE_BODY_BYTES }, (request): Promise<WriteResponse> => {
     const { store, key, ttlMs, replicas, timeoutMs, ...payload } = validate(setBody, request.body)
     const write = { key, value: decodePayload(payload), ...(ttlMs === undefined ? {} : { ttlMs }) }
-    return stores.get(store).then((open) => applyWrite(open, write, { replicas, timeoutMs }))
+    return stores.use(store, (open) => applyWrite(open, write, { replicas, timeoutMs }))
   })
   http.delete('/v1/hearsay/store', (request): Promise<WriteResponse> => {
     const { store, key, ...ack } = validate(deleteQuery, request.query)
-    return stores.get(store).then((open) => applyWrite(open, { key, value: undefined }, ack))
+    return stores.useExistingOrDefault(store, (open) => applyWrite(open, { key, value: undefined }, ack))
   })
 }
 

@@ -111,6 +111,11 @@ const ESCROW = {
   reclaim: [required({ valid: [], invalid: [...except(), [''], ['unknown']] })],
 }
 const BACKUP = required({ valid: '/backup', invalid: [...except('string', 'function'), ''] })
+const KEYS: Parameter = { valid: ['key'], invalid: except() }
+const SELECTION: Parameter = {
+  valid: '',
+  invalid: [...except('string', 'object'), { key: 'key' }, { keys: 'key' }, { keys: [7] }, { prefix: '', keys: [] }],
+}
 const STORE_KEYS = {
   get: [required(text('key'))],
   entries: [text('')],
@@ -220,7 +225,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
       batch: [BATCH, options(ACK)],
       session: [text(store.session().token, '!', 'AAAA')],
       compare: [required(text('b', 'unknown')), ABORTABLE],
-      backup: [BACKUP, options({ signal: SIGNAL, onProgress: CALLBACK })],
+      backup: [BACKUP, options({ signal: SIGNAL, onProgress: CALLBACK, force: FLAG })],
       restore: [
         { ...BACKUP, invalid: [...BACKUP.invalid, () => {}, () => ['text']] },
         options({
@@ -228,6 +233,9 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
           onProgress: CALLBACK,
           mode: text('merge', 'all'),
           prefix: text(''),
+          keys: KEYS,
+          dryRun: FLAG,
+          onChange: CALLBACK,
           fromStore: text('store', 'other'),
         }),
       ],
@@ -243,7 +251,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
       batch: [BATCH, options(ACK)],
     },
   ],
-  ['quarantine', store.quarantine, { entries: [text('')], restore: [text('')], discard: [text('')] }],
+  ['quarantine', store.quarantine, { entries: [SELECTION], restore: [SELECTION], discard: [SELECTION] }],
   ['gauge', gauge, { set: [{ valid: 1, invalid: [...except('number', 'function'), undefined, Number.NaN] }] }],
   ['aggregate', gauge.latest as object, { quantile: [FRACTION] }],
   ['value', set, { ready: [ABORTABLE], flush: [ABORTABLE], changes: [ABORTABLE] }],

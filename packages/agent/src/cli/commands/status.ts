@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import { plural } from 'hearsay/internal/base'
 import { formatDurationUnits } from 'hearsay/internal/base'
 import type { StatusResponse, StoreLine } from '../../index.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
@@ -71,18 +72,18 @@ function storeRows(store: StoreLine): string[][] {
   const { name, size, tombstones, quarantined, crossRegionRecords, mayWrite, digest, peers, comparison, divergent } =
     store
   const summary = [
-    `${size} keys`,
+    plural(size, 'key'),
     ...(tombstones > 0 ? [`${tombstones} tombstones`] : []),
     ...(quarantined > 0 ? [`${quarantined} quarantined`] : []),
     ...(mayWrite ? [] : ['read-only']),
     `digest ${digest.slice(0, DIGEST_DIGITS)}`,
     `peers: ${peers.length}`,
-    ...(crossRegionRecords > 0 ? [`${crossRegionRecords} records from other regions`] : []),
+    ...(crossRegionRecords > 0 ? [`${plural(crossRegionRecords, 'record')} from other regions`] : []),
     describeComparison(comparison),
   ]
   const differences = divergent.map(
     ({ with: member, missingLocally, missingRemotely, since }) =>
-      `differs from ${member} in ${missingLocally + missingRemotely} records since ${timeOfDay(since)}`,
+      `differs from ${member} in ${plural(missingLocally + missingRemotely, 'record')} since ${timeOfDay(since)}`,
   )
   return [summary.join(', '), ...differences].map((text) => [`store ${name}`, text])
 }

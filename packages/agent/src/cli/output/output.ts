@@ -23,6 +23,14 @@ export class Output {
     this.#write(`${text}\n`)
   }
 
+  /** Writes one labeled value per line. */
+  fields(values: Readonly<Record<string, string | number>>): void {
+    this.rows(
+      [],
+      Object.entries(values).map(([label, value]) => [label, String(value)]),
+    )
+  }
+
   /**
    * Writes a table with a header, or tab-separated rows without one. Control characters in cells are escaped.
    * @param style - Decorates cells, for example with colors. Applies to tables only.

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal, plural } from 'hearsay/internal/base'
 import { createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
 import { addStoreOptions, storeParameter, type StoreCommandOptions } from './store-options.ts'
@@ -25,5 +25,5 @@ async function run(key: string, options: StoreCommandOptions): Promise<void> {
   if (output.mode === 'tsv') process.stdout.write(Buffer.from(payload, 'base64'))
   else output.line((text ?? `(${payload})`).split('\n').map(escapeForTerminal).join('\n'))
   if (others.length === 0) return
-  process.stderr.write(`this key has ${others.length} other concurrent values: --json shows them\n`)
+  process.stderr.write(`this key has ${plural(others.length, 'other concurrent value')}: use --json to see all\n`)
 }

@@ -42,7 +42,11 @@ describe('hearsay store backup and restore', () => {
     await original.batch(Array.from({ length: 3000 }, (_, i) => ({ key: `key/${i}`, value: 'x'.repeat(1000) })))
     await original.delete('key/0')
     const saved = await run(source, 'store', 'backup', file)
-    expect(saved).toEqual({ code: 0, stdout: `default\t2999\t1\t${statSync(file).size}\n`, stderr: '' })
+    expect(saved).toEqual({
+      code: 0,
+      stdout: `store\tdefault\nkeys\t2999\ntombstones\t1\nbytes\t${statSync(file).size}\n`,
+      stderr: '',
+    })
     expect((await run(source, 'store', 'backup', file, '--store', 'typo')).code).toBe(3)
 
     const a = await start('a', { dataDir })
@@ -51,17 +55,69 @@ describe('hearsay store backup and restore', () => {
     writeFileSync(copy, readFileSync(file).subarray(0, -1))
     const truncated = await run(a, 'store', 'restore', copy)
     expect([truncated.code, truncated.stderr, store.size]).toEqual([1, expect.stringMatching(/is truncated/), 0])
-    expect(await run(a, 'store', 'restore', file)).toEqual({ code: 0, stdout: '2999\t0\t0\t1\n', stderr: '' })
+    expect(await run(a, 'store', 'restore', file)).toEqual({
+      code: 0,
+      stdout: 'restored\t2999\ndeleted\t0\nquarantined\t0\nskipped\t1\n',
+      stderr: '',
+    })
     await waitUntil('b has the backup', () => replica.digest === original.digest)
     expect(readdirSync(dataDir).filter((name) => name.startsWith('.upload'))).toEqual([])
 
     await store.delete('key/2999')
-    expect((await run(a, 'store', 'restore', file, '--overwrite', '--prefix', 'key/2999')).stdout).toBe('1\t0\t0\t0\n')
+    expect((await run(a, 'store', 'restore', file, '--overwrite', '--prefix', 'key/2999')).stdout).toMatch(
+      /^restored\t1\n/,
+    )
     await store.backup(copy)
     if (process.platform !== 'win32')
       expect([file, copy].map((path) => statSync(path).mode & 0o777)).toEqual([0o600, 0o600])
     expect(await original.restore(copy)).toMatchObject({ restored: 1, skipped: 2999 })
     expect(await run(a, 'store', 'restore', join(folder, 'missing'))).toMatchObject({ code: 2 })
+  }, 60_000)
+
+  it('undo one deletion, after a hint and a dry run', async () => {
+    const file = join(folder, 'orders')
+    const a = await start('a')
+    const store = await a.store()
+    const restore = (...args: string[]): Promise<ProgramResult> => run(a, 'store', 'restore', file, ...args)
+    await store.batch(['order/1', 'order/10', 'order/2'].map((key) => ({ key, value: 'pending' })))
+    await store.backup(file)
+    await Promise.all([store.delete('order/1'), store.set('order/10', 'paid')])
+    expect((await restore()).stderr).toMatch(/^skipped 2 keys deleted or overwritten .* add --overwrite/)
+    expect(await restore('--overwrite', '--prefix', 'order/', '--dry-run')).toEqual({
+      code: 0,
+      stdout: 'added\torder/1\nreplaced\torder/10\n',
+      stderr: 'dry run, nothing was written: 3 restored, 0 deleted, 0 quarantined, 0 skipped\n',
+    })
+    expect(await restore('--prefix', 'ordr')).toMatchObject({
+      code: 3,
+      stderr: expect.stringMatching(/no key/) as string,
+    })
+    expect((await restore('--overwrite', '--key', 'order/1', '--key', 'order/2')).code).toBe(0)
+    expect([...store.entries()].map(([, { text }]) => text)).toEqual(['pending', 'paid', 'pending'])
+  }, 60_000)
+
+  it('keep a good file when the agent is empty or has not joined, unless forced', async () => {
+    const file = join(folder, 'nightly')
+    const stores = { orders: {} }
+    const [a, empty, alone] = await Promise.all([
+      start('a', { stores }),
+      start('empty', { stores }),
+      start('alone', { stores, join: '127.0.0.1:1' }),
+    ])
+    const store = await a.store()
+    await store.set('key', 'value')
+    await store.backup(file)
+    const good = readFileSync(file)
+    expect(await Promise.all([empty, alone].map((agent) => run(agent, 'store', 'backup', file)))).toMatchObject([
+      { code: 6, stderr: expect.stringContaining('the store has no keys') as string },
+      { code: 6, stderr: expect.stringContaining('has not caught up') as string },
+    ])
+    expect(readFileSync(file)).toEqual(good)
+    expect((await run(alone, 'store', 'backup', file, '--force')).code).toBe(0)
+    expect(await run(a, 'store', 'restore', file)).toMatchObject({
+      code: 3,
+      stderr: expect.stringMatching(/is empty/) as string,
+    })
   }, 60_000)
 
   it('need the token, and take a backup only as a binary body', async () => {
@@ -97,8 +153,12 @@ describe('hearsay store quarantine', () => {
       stdout: expect.stringMatching(/warning\tstores\tERR_STORE_QUARANTINE: store "s" has set aside 2 keys/) as string,
     })
     expect((await run(a, 'store', 'quarantine', '--restore', '--discard')).code).toBe(2)
-    expect((await run(a, 'store', 'quarantine', '--prefix', 'keep/', '--restore')).stdout).toBe('1\t1\n')
-    expect((await run(a, 'store', 'quarantine', '--discard')).stdout).toBe('1\t0\n')
+    expect((await run(a, 'store', 'quarantine', '--key', 'keep/', '--discard')).code).toBe(3)
+    expect(await (await call(a, 'store/quarantine?key=drop/1&key=keep/')).json()).toMatchObject({ key: 'drop/1' })
+    expect((await run(a, 'store', 'quarantine', '--key', 'keep/1', '--restore')).stdout).toBe(
+      'restored\t1\nremaining\t1\n',
+    )
+    expect((await run(a, 'store', 'quarantine', '--discard')).stdout).toBe('discarded\t1\nremaining\t0\n')
     expect([...store.entries()].map(([key]) => key)).toEqual(['keep/1'])
   }, 60_000)
 })
@@ -127,6 +187,67 @@ describe('the stores of an agent', () => {
     const { stores } = (await start('a', options)).status()
     expect(Object.fromEntries(stores.map(({ name, size }) => [name, size]))).toEqual({ 'Not/A Folder': 1, plain: 1 })
   }, 60_000)
+
+  it('are not created by a request that writes nothing', async () => {
+    const dataDir = join(folder, 'typos')
+    const a = await start('a', { dataDir, stores: { orders: {} } })
+    const requests: [string, RequestInit?][] = [
+      ['store?store=ordrs&key=k'],
+      ['store?store=ordrs&key=k', { method: 'DELETE' }],
+      ['store/entries?store=ordrs'],
+      ['store/backup?store=ordrs'],
+      ['store/quarantine?store=ordrs'],
+      ['store/compare', { method: 'POST', body: '{"store": "ordrs", "with": "b"}' }],
+    ]
+    const error = {
+      code: 'ERR_NO_SUCH_STORE',
+      message: 'store "ordrs" not found on any member; did you mean "orders"?',
+    }
+    for (const response of await Promise.all(requests.map(([path, init]) => call(a, path, init))))
+      expect([response.status, await response.json()]).toMatchObject([404, { error }])
+    expect((await call(a, 'store', { method: 'PUT', body: '{"store": "ordrs", "key": ""}' })).status).toBe(400)
+    expect(
+      (await call(a, 'store/restore?store=ordrs', { method: 'POST', body: 'x' }, 'application/octet-stream')).status,
+    ).toBe(400)
+    expect([readdirSync(dataDir), a.node.stores().length]).toEqual([['orders'], 1])
+
+    const watch = await call(a, 'store/watch?store=ordrs')
+    expect((await call(a, 'store/backup?store=ordrs')).status).toBe(404)
+    await watch.body?.cancel()
+    await waitUntil('the folder is removed', () => readdirSync(dataDir).length === 1)
+    const interrupted = await call(a, 'store/watch?store=ordrs')
+    await a.close()
+    await interrupted.text().catch(() => {})
+    await start('a', { dataDir })
+    expect(readdirSync(dataDir)).toEqual(['orders'])
+  }, 60_000)
+
+  it('can be watched before their first write, and are opened on demand if a peer has them', async () => {
+    const options = { dataDir: join(folder, 'on-demand') }
+    const a = await start('a', options)
+    const b = await start('b', { join: a.node.address })
+    const watch = (await call(a, 'store/watch?store=watched')).body?.getReader()
+    for (const store of await Promise.all([b.store('watched'), b.store('read')])) await store.set('key', 'value')
+    expect(Buffer.from((await watch?.read())?.value as Uint8Array).toString()).toContain('"text":"value"')
+    expect(await (await call(a, 'store?store=read&key=key')).json()).toMatchObject({ text: 'value' })
+    await a.close()
+    const { stores } = (await start('a', options)).status()
+    expect(Object.fromEntries(stores.map(({ name, size }) => [name, size]))).toEqual({ watched: 1, read: 1 })
+  }, 60_000)
+
+  it.each([
+    ['warn', join(folder, 'leaving')],
+    ['error', undefined],
+  ])('are logged at level %s if no peer takes them over', async (level, dataDir) => {
+    const levels: string[] = []
+    const log = (name: string) => (_fields: unknown, message?: unknown) =>
+      void (String(message).startsWith('left the cluster with') && levels.push(name))
+    const logger = { debug: log('debug'), info: log('info'), warn: log('warn'), error: log('error') }
+    const a = await start('a', { dataDir, logger })
+    await (await a.store()).set('key', 'value')
+    await a.leave()
+    expect(levels).toEqual([level])
+  })
 
   it('are reported by leave if no other agent has opened them', async () => {
     const a = await start('a', { leaveTimeoutMs: 2000 })

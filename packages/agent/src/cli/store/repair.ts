@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Command } from 'commander'
+import { plural } from 'hearsay/internal/base'
 import type { AgentClient } from '../agent-client.ts'
 import { createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
@@ -41,7 +42,7 @@ async function run(member: string | undefined, { timeout: seconds, ...options }:
   const progress = { fetched: 0, equal: 0, members: members.length }
   const isEqual = await repair(client, { store: name, members, timeout }, progress)
   if (output.mode === 'json') output.json({ schema: 1, store: name, ...progress })
-  else output.rows(['STORE', 'FETCHED', 'IN SYNC', 'OF'], [[name, ...Object.values(progress).map(String)]])
+  else output.fields({ store: name, fetched: progress.fetched, 'in sync': progress.equal, members: progress.members })
   if (!isEqual) throw new CliError(EXIT.timeout, `the replicas did not converge within ${seconds} s`)
 }
 
@@ -75,7 +76,7 @@ async function repair(
         const missing = await countMissing(client, { store, with: member }, timeout)
         progress.fetched += missing.local
         progress.equal += Number(missing.local + missing.remote === 0)
-        bar.update(`${progress.fetched} records fetched, in sync with ${progress.equal} of ${members.length}`)
+        bar.update(`${plural(progress.fetched, 'record')} fetched, in sync with ${progress.equal} of ${members.length}`)
       }
       if (progress.equal === members.length) return true
       await sleep(ROUND_INTERVAL_MS, undefined, { signal: timeout })

@@ -1,16 +1,23 @@
 import { Command } from 'commander'
-import type { RestoreResult } from 'hearsay'
-import { escapeForTerminal } from 'hearsay/internal/base'
+import type { RestoreChange, RestoreResult } from 'hearsay'
+import { escapeForTerminal, plural } from 'hearsay/internal/base'
 import { Upload } from '../agent-connection.ts'
 import { createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
+import type { Output } from '../output/output.ts'
 import { rethrowFileError } from './file-errors.ts'
-import { addStoreOptions, storeParameter, type StoreCommandOptions } from './store-options.ts'
+import {
+  addSelectionOptions,
+  addStoreOptions,
+  type SelectionOptions,
+  storeParameter,
+  type StoreCommandOptions,
+} from './store-options.ts'
 
-interface RestoreCommandOptions extends StoreCommandOptions {
+interface RestoreCommandOptions extends StoreCommandOptions, SelectionOptions {
   readonly overwrite?: boolean
-  readonly prefix?: string
+  readonly dryRun?: boolean
   readonly fromStore?: string
 }
 
@@ -20,55 +27,71 @@ export function restoreCommand(): Command {
     .description('verify a backup and merge it into the store; newer writes and deletions win')
     .argument('<FILE>', 'the backup on this machine')
     .option('--overwrite', 'write the values as new writes, which undoes later writes and deletions of those keys')
-    .option('--prefix <PREFIX>', 'restore only keys with this prefix')
+    .option('--dry-run', 'list the keys that would change, and write nothing')
     .option('--from-store <NAME>', 'name of the store that was backed up, if it is another one')
     .action(run)
-  return examples(addStoreOptions(command), [
+  return examples(addStoreOptions(addSelectionOptions(command)), [
     'hearsay store restore inventory.backup --store inventory',
-    'hearsay store restore inventory.backup --overwrite --prefix stock/',
+    'hearsay store restore inventory.backup --overwrite --key stock/apples',
+    'hearsay store restore inventory.backup --overwrite --prefix stock/ --dry-run',
   ])
 }
 
 async function run(path: string, options: RestoreCommandOptions): Promise<void> {
   const { output } = createContext(options)
   const result = await upload(path, options).catch(rethrowFileError)
-  const { restored, deleted, quarantined, skipped } = result
+  const { restored, deleted, quarantined, skipped, superseded } = result
+  const counts = { restored, deleted, quarantined, skipped }
+  const isDryRun = options.dryRun === true
   if (output.mode === 'json') output.json(result)
-  else
-    output.rows(
-      ['RESTORED', 'DELETED', 'QUARANTINED', 'SKIPPED'],
-      [[restored, deleted, quarantined, skipped].map(String)],
-    )
-  if (quarantined > 0)
-    process.stderr.write(`${quarantined} keys may have been deleted since the backup: see "hearsay store quarantine"\n`)
+  else if (!isDryRun) output.fields(counts)
+  if (isDryRun) {
+    const summary = Object.entries(counts).map(([label, count]) => `${count} ${label}`)
+    process.stderr.write(`dry run, nothing was written: ${summary.join(', ')}\n`)
+  } else if (quarantined > 0) {
+    const advice = 'see "hearsay store quarantine"'
+    process.stderr.write(`${plural(quarantined, 'key')} may have been deleted since the backup: ${advice}\n`)
+  }
+  if (superseded === 0) return
+  const advice = 'to undo that, add --overwrite, with --key or --prefix to select keys'
+  process.stderr.write(`skipped ${plural(superseded, 'key')} deleted or overwritten since the backup: ${advice}\n`)
+}
+
+function printChange(output: Output, { change, key }: RestoreChange): void {
+  if (output.mode === 'json') output.json({ change, key })
+  else output.line(`${change}\t${escapeForTerminal(key)}`)
 }
 
 async function upload(path: string, options: RestoreCommandOptions): Promise<RestoreResult> {
   const { fileError, NODE_FILES, readFileChunks } = await import('hearsay/internal')
   const { ProgressBar } = await import('../output/progress.ts')
-  const { overwrite, prefix, fromStore } = options
+  const { client, output } = createContext(options)
+  const { overwrite, prefix, key, fromStore, dryRun } = options
   const status = await NODE_FILES.stat(path).catch((error: unknown) => Promise.reject(fileError(error, path)))
   const bytes = status?.size ?? 0
   const file = readFileChunks(NODE_FILES, path)
   const first = await file.next() // an unreadable file fails before the request
-  using bar = new ProgressBar()
+  using bar = dryRun === true ? undefined : new ProgressBar() // it would be drawn over the list of changes
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for (let next = first, sent = 0; next.done !== true; next = await file.next()) {
-      bar.update('sending', (sent += next.value.length) / Math.max(1, bytes))
+      sent += next.value.length
+      bar?.update('sending', sent / Math.max(1, bytes))
       yield next.value
     }
-    bar.update('verifying')
+    bar?.update('verifying')
   }
-  const query = { ...storeParameter(options), mode: overwrite === true ? 'overwrite' : 'merge', prefix, fromStore }
+  const mode = overwrite === true ? 'overwrite' : 'merge'
+  const query = { ...storeParameter(options), mode, prefix, key, fromStore, dryRun: dryRun?.toString() }
   try {
-    for await (const line of createContext(options).client.restoreStore(query, new Upload(bytes, chunks()))) {
+    for await (const line of client.restoreStore(query, new Upload(bytes, chunks()))) {
       if (line.type === 'error')
         throw new CliError(EXIT.failed, `the restore is incomplete: ${escapeForTerminal(line.message)}`)
-      if (line.type === 'progress') bar.update('restoring', line.records / Math.max(1, line.totalRecords))
-      else {
+      if (line.type === 'done') {
         const { type: _type, ...result } = line
         return result
       }
+      if (line.type === 'change') printChange(output, line)
+      else bar?.update('restoring', line.records / Math.max(1, line.totalRecords))
     }
   } finally {
     await file.return(undefined)

@@ -71,7 +71,7 @@ describe('hearsay store get, set and del', () => {
     await waitUntil('both values have arrived', () => one.get('7')?.values.length === 2)
     expect(await runStore(a, 'get', '7', '--store', 'carts')).toMatchObject({
       stdout: expect.stringMatching(/^(?:tea|milk)$/) as string,
-      stderr: 'this key has 1 other concurrent values: --json shows them\n',
+      stderr: 'this key has 1 other concurrent value: use --json to see all\n',
     })
   })
 
@@ -119,8 +119,11 @@ describe('hearsay store diff and repair', () => {
       { key: 'here', local: { writtenAt: expect.any(Number) as number, isDeletion: false }, remote: null },
     ])
     const late = await runStore(a, 'repair', 'b', '--store', 'quiet', '--timeout', '0.7')
-    expect([late.code, late.stdout]).toEqual([124, 'quiet\t0\t0\t1\n']) // b does not sync on its own
-    expect(await runStore(b, 'repair', '--store', 'quiet')).toEqual({ ...DONE, stdout: 'quiet\t1\t1\t1\n' })
+    expect([late.code, late.stdout]).toEqual([124, 'store\tquiet\nfetched\t0\nin sync\t0\nmembers\t1\n']) // b does not sync on its own
+    expect(await runStore(b, 'repair', '--store', 'quiet')).toEqual({
+      ...DONE,
+      stdout: 'store\tquiet\nfetched\t1\nin sync\t1\nmembers\t1\n',
+    })
     expect([await runStore(a, ...args), two.get('here')?.text]).toEqual([DONE, '1'])
   })
 

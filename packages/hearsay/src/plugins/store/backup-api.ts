@@ -15,6 +15,8 @@ export interface BackupProgress {
 
 /** Options for `store.backup()`. */
 export interface BackupOptions {
+  /** Backs up a replica that has not caught up, and lets a backup without keys replace any file. Default: false. */
+  readonly force?: boolean | undefined
   /** Stops the operation when aborted. */
   readonly signal?: AbortSignal | undefined
   /** Called after each step of up to 1,024 records. An exception stops the operation. */
@@ -30,22 +32,38 @@ export interface BackupResult {
   readonly bytes: number
 }
 
+/** Selects keys, either by prefix or exactly. Default: all keys. */
+export interface KeySelection {
+  /** Selects the keys that start with this prefix, so `'order/1'` also selects `'order/10'`. */
+  readonly prefix?: string | undefined
+  /** Selects exactly these keys. */
+  readonly keys?: readonly string[] | undefined
+}
+
+/** A key whose value a restore changes, or that it puts in the quarantine. */
+export interface RestoreChange {
+  readonly key: string
+  readonly change: 'added' | 'replaced' | 'deleted' | 'quarantined'
+}
+
 /** Options for `store.restore()`. */
-export interface RestoreOptions extends BackupOptions {
+export interface RestoreOptions extends Omit<BackupOptions, 'force'>, KeySelection {
   /**
    * With `'merge'`, the default, records keep their timestamps, so newer writes and deletions win. With `'overwrite'`,
    * the backup's values are written as new writes, which undoes later writes and deletions of those keys.
    */
   readonly mode?: 'merge' | 'overwrite' | undefined
-  /** Restores only the keys that start with this prefix. Default: all keys. */
-  readonly prefix?: string | undefined
+  /** Writes nothing, and reports what the restore would do now. Default: false. */
+  readonly dryRun?: boolean | undefined
+  /** Called for each change, in key order, and awaited. An exception stops the restore. */
+  readonly onChange?: ((change: RestoreChange) => unknown) | undefined
   /** The name of the store that was backed up. Default: the name of this store. */
   readonly fromStore?: string | undefined
 }
 
-/** What became of a backup's records under the prefix. Each is counted once. */
+/** What became of the selected records of a backup. Each is counted in one of the first four fields. */
 export interface RestoreResult {
-  /** Keys that got a value from the backup. */
+  /** Keys that got a value from the backup, even if it equals the value that they had. */
   readonly restored: number
   /** Keys that a newer deletion in the backup has removed. Always 0 with `'overwrite'`. */
   readonly deleted: number
@@ -53,6 +71,8 @@ export interface RestoreResult {
   readonly quarantined: number
   /** Other tombstones, expired values, and records of which the store has the same or a newer version. */
   readonly skipped: number
+  /** The skipped values that lost to a later deletion or a different later value. `'overwrite'` would restore them. */
+  readonly superseded: number
   /** When the backup was started, in milliseconds since the Unix epoch. */
   readonly createdAt: number
 }

@@ -1,5 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode, OpenStoreOptions, ReplicatedStore, RestoreOptions, RestoreResult } from '../../index.ts'
+import type {
+  HearsayNode,
+  OpenStoreOptions,
+  ReplicatedStore,
+  RestoreChange,
+  RestoreOptions,
+  RestoreResult,
+} from '../../index.ts'
 import { withChecksum } from '../../protocols/state/store/checksum.ts'
 import { ByteWriter } from '../../protocols/state/encoding/byte-writer.ts'
 import { type MemoryDisk, virtualNetwork } from '../../testing/index.ts'
@@ -109,9 +116,100 @@ describe('store.backup()', () => {
     await attempt(withCode('ERR_ABORTED'), { signal: abort.signal, onProgress: () => abort.abort() })
     await attempt(withCode('ERR_CLOSED'), { onProgress: () => void a.store.close() })
   })
+
+  it('refuses a replica that has not caught up, unless forced', async () => {
+    const cluster = new Cluster()
+    const a = await cluster.start()
+    await cluster.write(a, { key: 'value' })
+    const node = await cluster.net.createNode({ name: 'alone', join: '10.9.9.9:7946' })
+    const store = await node.store('s')
+    await store.set('local', 'value')
+    await cluster.net.advance(10_000)
+    for (const target of ['/backup', () => {}])
+      await expect(cluster.net.settle(store.backup(target))).rejects.toEqual(withCode('ERR_NOT_CAUGHT_UP'))
+    expect(await cluster.net.settle(store.backup('/backup', { force: true }))).toMatchObject({ keys: 1 })
+    await cluster.net.settle(node.join(a.node.address))
+    await cluster.net.settle(store.ready())
+    expect(await cluster.net.settle(store.backup('/backup'))).toMatchObject({ keys: 2 })
+  })
+
+  it('replaces a file that may have keys with a backup that has none only if forced', async () => {
+    const cluster = new Cluster()
+    const a = await cluster.start()
+    await cluster.write(a, { ...many(1100, undefined), last: 'value' })
+    const good = await cluster.backUp(a)
+    await cluster.write(a, { last: undefined })
+    for (const existing of [good, good.subarray(0, 100)]) {
+      a.disk.writeFile('/backup', existing)
+      await expect(cluster.backUp(a)).rejects.toEqual(withCode('ERR_EMPTY_BACKUP'))
+      expect([a.disk.list(), a.disk.readFile('/backup')]).toEqual([['/backup'], existing])
+    }
+    a.disk.writeFile('/placeholder', new Uint8Array(0))
+    for (const [path, force] of [
+      ['/backup', true],
+      ['/backup', false],
+      ['/placeholder', false],
+    ] as const)
+      expect(await cluster.net.settle(a.store.backup(path, { force }))).toMatchObject({ keys: 0 })
+  })
 })
 
 describe('store.restore()', () => {
+  it('restores exact keys, and rejects a selection that the backup lacks', async () => {
+    const cluster = new Cluster()
+    const a = await cluster.start()
+    const empty = await cluster.backUp(a)
+    await cluster.write(a, { 'order/1': 'pending', 'order/10': 'pending', gone: undefined })
+    const backup = await cluster.backUp(a)
+    await cluster.write(a, { 'order/1': undefined, 'order/10': 'paid' })
+    for (const [file, options, message] of [
+      [empty, {}, /is empty/],
+      [backup, { prefix: 'ordr' }, /no key that starts with "ordr"/],
+      [backup, { keys: ['order/1', 'order/', 'gone'] }, /no value for "gone", "order\/",/],
+      [backup, { keys: [] }, /empty list/],
+    ] as const) {
+      const restoring = cluster.restore(a, file, { mode: 'overwrite', ...options })
+      await expect(restoring).rejects.toEqual(withCode('ERR_NO_SUCH_KEY', message))
+    }
+    expect(contents(a.store)).toEqual({ 'order/10': 'paid' })
+    await cluster.restore(a, backup, { mode: 'overwrite', keys: ['order/1'] })
+    expect(contents(a.store)).toEqual({ 'order/1': 'pending', 'order/10': 'paid' })
+  })
+
+  it.each([
+    ['merge', { restored: 2, deleted: 1, skipped: 3, superseded: 2 }, 'added a, deleted d, replaced r'],
+    ['overwrite', { restored: 5, skipped: 1, superseded: 0 }, 'added a, added gone, replaced newer, replaced r'],
+  ] as const)('predicts its changes in a dry run: %s', async (mode, counts, listed) => {
+    const cluster = new Cluster()
+    const [source, a] = [await cluster.start(), await cluster.start()]
+    await cluster.write(a, { r: 'live', d: 'live' })
+    await cluster.write(source, { a: 'old', r: 'old', d: undefined, gone: 'old', newer: 'old', same: 'old' })
+    await cluster.write(a, { gone: undefined, newer: 'live', same: 'old' })
+    const backup = await cluster.backUp(source)
+    const { digest } = a.store
+    for (const dryRun of [true, false]) {
+      const changes: string[] = []
+      const onChange = ({ key, change }: RestoreChange): unknown => changes.push(`${change} ${key}`)
+      expect(await cluster.restore(a, backup, { mode, dryRun, onChange })).toMatchObject({ ...NOTHING, ...counts })
+      expect([changes.join(', '), a.store.digest === digest]).toEqual([listed, dryRun])
+    }
+  })
+
+  it('fills the quarantine only in a real run, from which exact keys can be taken', async () => {
+    const cluster = new Cluster()
+    const a = await cluster.start()
+    const { quarantine } = a.store
+    await cluster.write(a, { k1: 'old', k10: 'old', k2: 'old', k20: 'old' })
+    const backup = await cluster.backUp(a)
+    await cluster.write(a, { k1: undefined, k10: undefined, k2: undefined, k20: undefined })
+    await cluster.passDays(40)
+    expect([(await cluster.restore(a, backup, { dryRun: true })).quarantined, quarantine.size]).toEqual([4, 0])
+    await cluster.restore(a, backup)
+    expect(await cluster.net.settle(quarantine.restore({ keys: ['k1', 'k', 'k1'] }))).toBe(1)
+    expect(await cluster.net.settle(quarantine.discard({ keys: ['k2', 'k1'] }))).toBe(1)
+    expect([contents(a.store), contents(quarantine)]).toEqual([{ k1: 'old' }, { k10: 'old', k20: 'old' }])
+  })
+
   it('merges into a live cluster, where the newer write or deletion wins', async () => {
     const cluster = new Cluster()
     const [source, a] = [await cluster.start(), await cluster.start()]

@@ -238,7 +238,9 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
    *
    * @param target - The path of a file, which is replaced atomically, or a function that receives the chunks.
    * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`; `ERR_CORRUPT` if a stored record is corrupt;
-   *   `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`. An existing file is unchanged then.
+   *   `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`. Without `force`, also `ERR_NOT_CAUGHT_UP` if the replica has not
+   *   finished its first sync, and `ERR_EMPTY_BACKUP` if the store has no keys but the existing file may have some. An
+   *   existing file is unchanged after any error.
    * @example
    * const { keys, bytes } = await store.backup('inventory.backup')
    */
@@ -253,10 +255,10 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
    *
    * @param source - The path of a file, or a function that returns the chunks.
    * @throws {HearsayError} `ERR_CORRUPT` if the backup is damaged or truncated; `ERR_BAD_OPTION` if it is not a backup, or
-   *   that of another store; `ERR_UNSUPPORTED` if its format is newer; `ERR_NO_SUCH_FILE`; `ERR_ABORTED`; the errors of
-   *   {@link batch}.
+   *   that of another store; `ERR_UNSUPPORTED` if its format is newer; `ERR_NO_SUCH_KEY` if it is empty, has nothing under
+   *   `prefix` or lacks one of `keys`; `ERR_NO_SUCH_FILE`; `ERR_ABORTED`; the errors of {@link batch}.
    * @example
-   * await store.restore('inventory.backup', { mode: 'overwrite', prefix: 'stock/' }) // undoes later changes
+   * await store.restore('inventory.backup', { mode: 'overwrite', keys: ['stock/apples'] }) // undoes later changes
    */
   async restore(source: string | BackupReader, options: RestoreOptions = {}): Promise<RestoreResult> {
     return new StoreRestore(this.#store, source, options).run()

@@ -112,7 +112,7 @@ describe('a deleted key', () => {
 
       const { unconfirmed } = await cluster.net.settle(back.node.leave())
       expect(unconfirmed).toMatchObject([
-        { isOnDisk: true, message: expect.stringContaining('2 quarantined keys') as string },
+        { kind: 'quarantine', isOnDisk: true, message: expect.stringContaining('2 quarantined keys') as string },
       ])
       const again = await cluster.start(b, back)
       expect([await again.store.quarantine.restore('rep'), await again.store.quarantine.discard()]).toEqual([1, 1])

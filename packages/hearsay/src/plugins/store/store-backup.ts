@@ -1,13 +1,16 @@
-import { badOption } from '../../base/errors.ts'
+import { badOption, HearsayError } from '../../base/errors.ts'
 import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
 import { hasValue } from '../../protocols/state/store/record.ts'
 import type { BackupOptions, BackupResult, BackupWriter } from './backup-api.ts'
-import { writeFileAtomically } from '../../host/file-chunks.ts'
+import { writeBackupFile } from './backup-file.ts'
 import { BackupEncoder } from './backup-format.ts'
 import type { OpenStore } from './open-store.ts'
 
 /** The options that backups and restores share. */
-export const BACKUP_OPTION_TYPES: OptionTypes<BackupOptions> = { signal: ['object'], onProgress: ['function'] }
+export const BACKUP_OPTION_TYPES: OptionTypes<Omit<BackupOptions, 'force'>> = {
+  signal: ['object'],
+  onProgress: ['function'],
+}
 
 /** Implements `store.backup()`. */
 export async function backUpStore<T>(
@@ -16,11 +19,21 @@ export async function backUpStore<T>(
   options: BackupOptions,
 ): Promise<BackupResult> {
   checkPathOrFunction(target)
-  checkOptionTypes(options, BACKUP_OPTION_TYPES)
+  checkOptionTypes(options, { ...BACKUP_OPTION_TYPES, force: ['boolean'] })
   store.assertOpen()
+  const { force } = options
+  if (force !== true) assertCaughtUp(store)
   if (typeof target !== 'string') return writeChunks(store, target, options)
   const { host } = store.context
-  return writeFileAtomically(host.files, target, host.random(), (write) => writeChunks(store, write, options))
+  const file = { path: target, id: host.random(), force }
+  return writeBackupFile(host.files, file, (write) => writeChunks(store, write, options))
+}
+
+function assertCaughtUp<T>({ name, multiplexed }: OpenStore<T>): void {
+  if (!multiplexed.isCatchingUp) return
+  const problem = `store "${name}" has not caught up with its cluster, so a backup could lack keys`
+  const advice = 'wait until the node has joined and the store is ready, use another replica, or pass force (--force)'
+  throw new HearsayError('ERR_NOT_CAUGHT_UP', `${problem}: ${advice}`)
 }
 
 /** @throws {HearsayError} `ERR_BAD_OPTION` */

@@ -1,5 +1,6 @@
-import { checkString } from '../../base/errors.ts'
 import type { StoreEntry, StoreWrite } from '../../protocols/state/index.ts'
+import type { KeySelection } from './backup-api.ts'
+import { parseSelection } from './key-selection.ts'
 import type { OpenStore } from './open-store.ts'
 import type { StoredEntry } from './store-api.ts'
 
@@ -7,9 +8,9 @@ import type { StoredEntry } from './store-api.ts'
 const BATCH_KEYS = 256
 
 /**
- * The keys that a replica has set aside because they may have been deleted while it was away for longer than
- * `tombstoneMs`. They are neither readable from the store nor replicated, and stay here until you decide. A later write
- * to one of the keys replaces it.
+ * The keys that a replica has set aside because they may have been deleted: they came from a replica or a backup that is
+ * older than `tombstoneMs`. They are neither readable from the store nor replicated, and stay here until you decide. A
+ * later write to one of the keys replaces it. The methods select keys by a prefix, or exactly with `{ keys }`.
  *
  * @example
  * for (const [key, entry] of store.quarantine.entries()) console.log(key, entry.text)
@@ -29,45 +30,54 @@ export class StoreQuarantine<T = Uint8Array> {
   }
 
   /**
-   * Iterates over the entries whose keys start with `prefix`, in key order.
+   * Iterates over the selected entries, in key order.
    *
    * @throws {HearsayError} `ERR_CLOSED`.
    * @example
    * const keys = [...store.quarantine.entries('users/')].map(([key]) => key)
    */
-  *entries(prefix = ''): Generator<[key: string, entry: StoredEntry<T>]> {
-    yield* this.#store.decodeAll(this.#store.replica.quarantined(checkString('a prefix', prefix)))
+  *entries(selection: string | KeySelection = ''): Generator<[key: string, entry: StoredEntry<T>]> {
+    yield* this.#store.decodeAll(this.#select(parseSelection(selection)))
   }
 
   /**
-   * Writes the keys that start with `prefix` back to the store, as new writes, so that all replicas get them. A key
+   * Writes the selected keys back to the store, as new writes, so that all replicas get them. A key
    * that the store has again stays in the quarantine.
    *
    * @returns The number of keys that were restored.
    * @throws {HearsayError} The errors of `ReplicatedStore.batch`. The keys before the failure stay restored.
    * @example
-   * const count = await store.quarantine.restore('users/')
+   * const count = await store.quarantine.restore({ keys: ['users/1'] })
    */
-  async restore(prefix = ''): Promise<number> {
-    return this.#release(checkString('a prefix', prefix), true)
+  async restore(selection: string | KeySelection = ''): Promise<number> {
+    return this.#release(parseSelection(selection), true)
   }
 
   /**
-   * Removes the keys that start with `prefix` for good.
+   * Removes the selected keys for good.
    *
    * @returns The number of keys that were discarded.
    * @throws {HearsayError} `ERR_CLOSED` or `ERR_FILE`.
    * @example
    * await store.quarantine.discard()
    */
-  async discard(prefix = ''): Promise<number> {
-    return this.#release(checkString('a prefix', prefix), false)
+  async discard(selection: string | KeySelection = ''): Promise<number> {
+    return this.#release(parseSelection(selection), false)
   }
 
-  async #release(prefix: string, restores: boolean): Promise<number> {
+  *#select(selection: string | readonly string[]): Generator<[string, StoreEntry | undefined]> {
+    const { replica } = this.#store
+    if (typeof selection === 'string') return yield* replica.quarantined(selection)
+    for (const key of selection) {
+      const [first] = replica.quarantined(key) // a key precedes the other keys of which it is a prefix
+      if (first?.[0] === key) yield first
+    }
+  }
+
+  async #release(selection: string | readonly string[], restores: boolean): Promise<number> {
     const store = this.#store
     const { replica } = store
-    const iterator = replica.quarantined(prefix)
+    const iterator = this.#select(selection)
     const takeBatch = (): [string, StoreEntry | undefined][] => {
       const batch: [string, StoreEntry | undefined][] = []
       while (batch.length < BATCH_KEYS) {

@@ -1,6 +1,7 @@
 import type { NodeWarning } from '../../base/errors.ts'
 import { escapeForTerminal } from '../../base/escape-for-terminal.ts'
 import { formatDurationUnits } from '../../base/format-duration-units.ts'
+import { plural } from '../../base/plural.ts'
 import type { UnconfirmedState } from '../../node/leave.ts'
 import type { StoreClockSkewEvent, StoreQuarantinedEvent, StoreRejectedEvent } from '../../protocols/state/index.ts'
 import type { Finding } from '../../transport/ports.ts'
@@ -30,7 +31,7 @@ export function quarantineWarning(store: string, { keys }: StoreQuarantinedEvent
 export function quarantineFinding(store: string, size: number): Finding {
   return {
     code: 'ERR_STORE_QUARANTINE',
-    message: `store "${store}" has set aside ${size} keys that may have been deleted while this node was away`,
+    message: `store "${store}" has set aside ${plural(size, 'key')} from an old replica or backup that may have been deleted since`,
     advice: `List them with \`hearsay store quarantine --store ${store}\` and add --restore or --discard, or use store.quarantine`,
   }
 }
@@ -86,7 +87,7 @@ export function unconfirmedOnDisk(name: string): UnconfirmedState {
 
 /** Describes a quarantine, which is never handed over. */
 export function unconfirmedQuarantine(name: string, size: number, isOnDisk: boolean): UnconfirmedState {
-  const outcome = isOnDisk ? "they remain in this node's folder" : 'they are lost'
-  const message = `${size} quarantined keys of store "${name}" were neither restored nor discarded: ${outcome}`
-  return { kind: 'store', name, reason: 'no-peer', isOnDisk, message }
+  const outcome = isOnDisk ? "it remains in this node's folder" : 'it is lost'
+  const message = `store "${name}" has ${plural(size, 'quarantined key')}, and a quarantine is not handed over: ${outcome}`
+  return { kind: 'quarantine', name, reason: 'no-peer', isOnDisk, message }
 }

@@ -1,13 +1,17 @@
 import { badOption, HearsayError } from '../../base/errors.ts'
 import { escapeForTerminal } from '../../base/escape-for-terminal.ts'
 import { checkOptionTypes } from '../../node/option-types.ts'
-import type { EncodedRecord } from '../../protocols/state/store/record.ts'
-import type { RestoreMode } from '../../protocols/state/store/replica-backups.ts'
-import type { BackupReader, RestoreOptions, RestoreResult } from './backup-api.ts'
+import { type EncodedRecord, hasValue } from '../../protocols/state/store/record.ts'
+import type { RestoreMode, RestoreOutcome } from '../../protocols/state/store/replica-backups.ts'
+import type { BackupReader, RestoreChange, RestoreOptions, RestoreResult } from './backup-api.ts'
 import { readFileChunks } from '../../host/file-chunks.ts'
 import { BackupDecoder, type BackupHeader } from './backup-format.ts'
+import { parseSelection } from './key-selection.ts'
 import type { OpenStore } from './open-store.ts'
 import { BACKUP_OPTION_TYPES, checkPathOrFunction, runStep } from './store-backup.ts'
+
+/** The maximum number of keys that an error message lists. */
+const MAX_LISTED_KEYS = 10
 
 /** What a complete read of a backup has found. */
 interface Pass {
@@ -24,11 +28,23 @@ export class StoreRestore<T> {
   readonly #label: string
   readonly #options: RestoreOptions
   readonly #mode: RestoreMode
+  /** A prefix, or exact keys. */
+  readonly #selection: string | ReadonlySet<string>
+  readonly #totals = { restored: 0, deleted: 0, quarantined: 0, skipped: 0, superseded: 0 }
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(store: OpenStore<T>, source: string | BackupReader, options: RestoreOptions) {
     checkPathOrFunction(source)
-    checkOptionTypes(options, { ...BACKUP_OPTION_TYPES, mode: ['string'], prefix: ['string'], fromStore: ['string'] })
+    checkOptionTypes(options, {
+      ...BACKUP_OPTION_TYPES,
+      mode: ['string'],
+      prefix: ['string'],
+      keys: ['array'],
+      fromStore: ['string'],
+      dryRun: ['boolean'],
+      onChange: ['function'],
+    })
+    const selection = parseSelection({ prefix: options.prefix, keys: options.keys })
     const mode: string = options.mode ?? 'merge'
     if (mode !== 'merge' && mode !== 'overwrite')
       throw badOption(`mode is "${mode}", but must be "merge" or "overwrite"`)
@@ -37,45 +53,73 @@ export class StoreRestore<T> {
     this.#label = typeof source === 'string' ? source : 'the backup'
     this.#options = options
     this.#mode = mode
+    this.#selection = typeof selection === 'string' ? selection : new Set(selection)
   }
 
   async run(): Promise<RestoreResult> {
     const store = this.#store
     const { backups } = store.replica
     await this.#write([]) // fails early if the store rejects writes
-    let newKeys = 0
-    const verified = await this.#pass(undefined, (records) => {
-      newKeys = store.read(() => backups.checkLimits(records, this.#mode, newKeys))
-    })
-    const isMerge = this.#mode === 'merge'
-    const result = { restored: 0, deleted: 0, quarantined: 0, skipped: 0, createdAt: verified.header.createdAt }
+    const verified = await this.#verify()
+    const isMerge = this.#mode === 'merge' && this.#options.dryRun !== true
     backups.merges += Number(isMerge)
     try {
-      await this.#pass(verified, (records) => this.#write(records, result))
+      await this.#pass(verified, (records) => this.#write(records))
     } finally {
       backups.merges -= Number(isMerge)
     }
-    if (isMerge && (this.#options.prefix ?? '') === '' && verified.header.store === store.name)
+    if (isMerge && this.#selection === '' && verified.header.store === store.name)
       await store.commit((callbacks) => backups.adoptHistory(verified.header.history, callbacks))
-    return result
+    return { ...this.#totals, createdAt: verified.header.createdAt }
   }
 
-  #write(
-    records: readonly EncodedRecord[],
-    totals = { restored: 0, deleted: 0, quarantined: 0, skipped: 0 },
-  ): Promise<void> {
-    return this.#store.commit((callbacks) => {
-      const { restored, deleted, quarantined } = this.#store.replica.backups.restore(records, this.#mode, callbacks)
-      totals.restored += restored
-      totals.deleted += deleted
-      totals.quarantined += quarantined
-      totals.skipped += records.length - restored - deleted - quarantined
+  /** Checks that the backup is intact, fits in the store, and has the selected keys. */
+  async #verify(): Promise<Pass> {
+    const store = this.#store
+    const selection = this.#selection
+    const missing = new Set(typeof selection === 'string' ? [] : selection)
+    let [newKeys, found] = [0, 0]
+    const verified = await this.#pass(undefined, (records) => {
+      newKeys = store.read(() => store.replica.backups.checkLimits(records, this.#mode, newKeys))
+      const usable = this.#mode === 'merge' ? records : records.filter(hasValue)
+      found += usable.length
+      for (const { key } of usable) missing.delete(key)
     })
+    if (found > 0 && missing.size === 0) return verified
+    const problem = verified.records === 0 ? 'is empty' : describeMissing(selection, [...missing])
+    throw new HearsayError('ERR_NO_SUCH_KEY', `${this.#label} ${problem}, so nothing was restored`)
   }
 
-  /** Reads the whole backup, and visits the records under the prefix. @param verified - The first pass, if this is the second. */
+  async #write(records: readonly EncodedRecord[]): Promise<void> {
+    const store = this.#store
+    const { backups } = store.replica
+    const { dryRun, onChange, signal } = this.#options
+    const changes = store.read(() =>
+      records.flatMap((record) => this.#count(record.key, backups.outcomeOf(record, this.#mode))),
+    )
+    if (dryRun !== true) await store.commit((callbacks) => backups.restore(records, this.#mode, callbacks))
+    if (onChange === undefined) return
+    for (const change of changes) {
+      store.assertOpen()
+      await store.pending.run(async () => await onChange(change), signal)
+    }
+  }
+
+  /** Adds an outcome to the totals, and returns the change to report, if any. */
+  #count(key: string, change: RestoreOutcome): RestoreChange[] {
+    if (change === 'superseded' || change === 'skipped') {
+      this.#totals.skipped++
+      this.#totals.superseded += Number(change === 'superseded')
+      return []
+    }
+    this.#totals[change === 'deleted' || change === 'quarantined' ? change : 'restored']++
+    return change === 'rewritten' ? [] : [{ key, change }]
+  }
+
+  /** Reads the whole backup, and visits the selected records. @param verified - The first pass, if this is the second. */
   async #pass(verified: Pass | undefined, visit: (records: EncodedRecord[]) => unknown): Promise<Pass> {
-    const { prefix = '', signal, onProgress } = this.#options
+    const { signal, onProgress } = this.#options
+    const selection = this.#selection
     const chunks = chunksOf(this.#read)
     const decoder = new BackupDecoder(async () => (await chunks.next()).value, this.#label)
     const step = <R>(action: () => Promise<R>): Promise<R> => runStep(this.#store, signal, action)
@@ -86,7 +130,9 @@ export class StoreRestore<T> {
       this.#assertName(header.store)
       let records = 0
       for (let page = await step(() => decoder.page()); page !== undefined; page = await step(() => decoder.page())) {
-        await visit(page.filter(({ key }) => key.startsWith(prefix)))
+        await visit(
+          page.filter(({ key }) => (typeof selection === 'string' ? key.startsWith(selection) : selection.has(key))),
+        )
         records += page.length
         const totalRecords = verified?.records ?? Math.max(records, header.expectedRecords)
         onProgress?.({ phase: verified === undefined ? 'verify' : 'restore', records, totalRecords })
@@ -109,6 +155,14 @@ export class StoreRestore<T> {
     if (expected !== undefined && checksum !== expected)
       throw new HearsayError('ERR_CORRUPT', `${this.#label} has changed since it was verified: restore it again`)
   }
+}
+
+function describeMissing(selection: string | ReadonlySet<string>, missing: readonly string[]): string {
+  const quote = (key: string): string => `"${escapeForTerminal(key)}"`
+  if (selection === '') return 'has only deletions'
+  if (typeof selection === 'string') return `has no key that starts with ${quote(selection)}`
+  const list = missing.slice(0, MAX_LISTED_KEYS).map(quote).join(', ') || 'an empty list of keys'
+  return `has no value for ${list}${missing.length > MAX_LISTED_KEYS ? ' and others' : ''}`
 }
 
 async function* chunksOf(read: BackupReader): AsyncGenerator<Uint8Array, undefined> {

@@ -81,7 +81,7 @@ function merge(
 }
 
 /** Returns whether a record would introduce a value that a purged tombstone may have deleted. */
-function mayBeDeleted(
+export function mayBeDeleted(
   table: RecordTable,
   ours: EncodedRecord | undefined,
   theirs: EncodedRecord,

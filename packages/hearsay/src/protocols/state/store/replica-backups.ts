@@ -1,11 +1,13 @@
+import { sameBytes } from '../../../base/bytes.ts'
 import { compareTimestamps } from '../clocks/timestamp.ts'
 import type { EncodedHistory } from './deletion-history.ts'
 import type { StoreWrite, WriteCallbacks } from './entry.ts'
 import { FIRST_KEY } from './keys.ts'
+import { mergeRecords } from './merge.ts'
 import type { StoreOptions } from './options.ts'
 import type { ConflictPolicies } from './policies.ts'
 import { type EncodedRecord, hasValue, latestStamp } from './record.ts'
-import { receiveRecords } from './record-receiver.ts'
+import { mayBeDeleted, receiveRecords } from './record-receiver.ts'
 import { type Change, type RecordTable, storedKeys } from './record-table.ts'
 import { StoreError } from './store-error.ts'
 import type { Version } from './version.ts'
@@ -17,12 +19,11 @@ const PAGE_BYTES = 262_144
 /** How records are restored: with their timestamps, or as new writes. */
 export type RestoreMode = 'merge' | 'overwrite'
 
-/** What became of some restored records. The others changed nothing. */
-export interface RestoredRecords {
-  readonly restored: number
-  readonly deleted: number
-  readonly quarantined: number
-}
+/**
+ * What restoring a record does to its key. `rewritten` stores the value that the key already has. `superseded` means that
+ * the record has another value, but loses to a later write or deletion.
+ */
+export type RestoreOutcome = 'added' | 'replaced' | 'rewritten' | 'deleted' | 'quarantined' | 'superseded' | 'skipped'
 
 /** The dependencies of {@link ReplicaBackups}. */
 export interface ReplicaBackupsHost {
@@ -99,10 +100,23 @@ export class ReplicaBackups {
     throw new StoreError('ERR_STORE_FULL', `the store has ${live} keys, and ${problem}`)
   }
 
+  /** Returns what {@link restore} would do with a record now, and changes nothing. */
+  outcomeOf(theirs: EncodedRecord, mode: RestoreMode): RestoreOutcome {
+    const table = this.#host.records
+    const ours = table.read(theirs.key)
+    if (mode === 'overwrite') return this.#visible(theirs).length === 0 ? 'skipped' : this.#changeOf(ours, theirs)
+    if (mayBeDeleted(table, ours, theirs, this.#host.wallMs())) return 'quarantined'
+    const merged = ours === undefined ? theirs : mergeRecords(ours, theirs)
+    if (merged.id !== ours?.id) return this.#changeOf(ours, merged)
+    const change = this.#changeOf(ours, theirs)
+    return change === 'added' || change === 'replaced' ? 'superseded' : 'skipped'
+  }
+
   /** Restores records with distinct keys. @throws {StoreError} If they exceed a limit. Nothing is written then. */
-  restore(records: readonly EncodedRecord[], mode: RestoreMode, callbacks: WriteCallbacks): RestoredRecords {
+  restore(records: readonly EncodedRecord[], mode: RestoreMode, callbacks: WriteCallbacks): void {
     this.checkLimits(records, mode)
-    return mode === 'merge' ? this.#merge(records, callbacks) : this.#overwrite(records, callbacks)
+    if (mode === 'merge') this.#merge(records, callbacks)
+    else this.#overwrite(records, callbacks)
   }
 
   /** Adds a backup's deletion history. Call it only once all records of the backup have been merged. */
@@ -112,7 +126,7 @@ export class ReplicaBackups {
     this.#host.commit([], callbacks)
   }
 
-  #merge(records: readonly EncodedRecord[], callbacks: WriteCallbacks): RestoredRecords {
+  #merge(records: readonly EncodedRecord[], callbacks: WriteCallbacks): void {
     const host = this.#host
     const limits = { nowMs: host.wallMs(), maxKeys: host.options.maxKeys }
     const encoded = records.map(({ bytes }) => bytes)
@@ -120,25 +134,33 @@ export class ReplicaBackups {
     for (const { key, reason } of rejected) throw new StoreError('ERR_TOO_LARGE', `cannot restore ${key}: ${reason}`)
     if (obsolete.length > 0) host.quarantine(obsolete)
     host.commit(changes, callbacks)
-    return {
-      restored: changes.filter(({ after }) => isLive(after)).length,
-      deleted: changes.filter(({ before, after }) => isLive(before) && !isLive(after)).length,
-      quarantined: obsolete.length,
-    }
   }
 
   /** Concurrent values stay concurrent, and are written oldest first to keep their order. */
-  #overwrite(records: readonly EncodedRecord[], callbacks: WriteCallbacks): RestoredRecords {
+  #overwrite(records: readonly EncodedRecord[], callbacks: WriteCallbacks): void {
     const nowMs = this.#host.wallMs()
     const writes = records.flatMap((record) =>
-      this.#liveVersions(record, this.#host.policies.keepsAll(record.key) ? undefined : 1)
+      this.#visible(record)
         .reverse()
         .map(({ value, untilMs }, i): StoreWrite => {
           return { key: record.key, value, ttlMs: Math.max(1, untilMs - nowMs), seen: i === 0 ? undefined : [] }
         }),
     )
     this.#host.write(writes, callbacks)
-    return { restored: new Set(writes.map(({ key }) => key)).size, deleted: 0, quarantined: 0 }
+  }
+
+  #changeOf(before: EncodedRecord | undefined, after: EncodedRecord): RestoreOutcome {
+    const [old, next] = [before === undefined ? [] : this.#visible(before), this.#visible(after)]
+    if (next.length === 0) return old.length === 0 ? 'skipped' : 'deleted'
+    if (old.length === 0) return 'added'
+    const isSame = ({ value }: Version, i: number): boolean =>
+      sameBytes(value as Uint8Array, old[i]?.value as Uint8Array)
+    return next.length === old.length && next.every(isSame) ? 'rewritten' : 'replaced'
+  }
+
+  /** Returns the versions whose values a read would see. */
+  #visible(record: EncodedRecord): Version[] {
+    return this.#liveVersions(record, this.#host.policies.keepsAll(record.key) ? undefined : 1)
   }
 
   /** @param count - Considers only so many of the newest versions. */
