@@ -169,7 +169,8 @@ export class AgentStores {
 
   #isEmpty(store: ReplicatedStore): boolean {
     const info = this.#infoOf(store)
-    return info !== undefined && info.size + info.tombstones + info.quarantined === 0
+    if (info === undefined || info.size + info.tombstones + info.quarantined > 0) return false
+    return store.entries().next().done === true // the counts may be wrong while a damaged folder is being indexed
   }
 
   #notFound(name: string, isSynced: boolean): RequestError {

@@ -108,7 +108,7 @@ describe('hearsay store backup and restore', () => {
     await store.set('key', 'value')
     await store.backup(file)
     const good = readFileSync(file)
-    expect(await Promise.all([empty, alone].map((agent) => run(agent, 'store', 'backup', file)))).toMatchObject([
+    expect([await run(empty, 'store', 'backup', file), await run(alone, 'store', 'backup', file)]).toMatchObject([
       { code: 6, stderr: expect.stringContaining('the store has no keys') as string },
       { code: 6, stderr: expect.stringContaining('has not caught up') as string },
     ])
@@ -191,6 +191,7 @@ describe('the stores of an agent', () => {
   it('are not created by a request that writes nothing', async () => {
     const dataDir = join(folder, 'typos')
     const a = await start('a', { dataDir, stores: { orders: {} } })
+    const folders = (): string[] => readdirSync(dataDir).filter((name) => !name.startsWith('.'))
     const requests: [string, RequestInit?][] = [
       ['store?store=ordrs&key=k'],
       ['store?store=ordrs&key=k', { method: 'DELETE' }],
@@ -209,17 +210,17 @@ describe('the stores of an agent', () => {
     expect(
       (await call(a, 'store/restore?store=ordrs', { method: 'POST', body: 'x' }, 'application/octet-stream')).status,
     ).toBe(400)
-    expect([readdirSync(dataDir), a.node.stores().length]).toEqual([['orders'], 1])
+    expect([folders(), a.node.stores().length]).toEqual([['orders'], 1])
 
     const watch = await call(a, 'store/watch?store=ordrs')
     expect((await call(a, 'store/backup?store=ordrs')).status).toBe(404)
     await watch.body?.cancel()
-    await waitUntil('the folder is removed', () => readdirSync(dataDir).length === 1)
+    await waitUntil('the folder is removed', () => folders().length === 1)
     const interrupted = await call(a, 'store/watch?store=ordrs')
     await a.close()
     await interrupted.text().catch(() => {})
     await start('a', { dataDir })
-    expect(readdirSync(dataDir)).toEqual(['orders'])
+    expect(folders()).toEqual(['orders'])
   }, 60_000)
 
   it('can be watched before their first write, and are opened on demand if a peer has them', async () => {

@@ -133,6 +133,20 @@ describe('store.backup()', () => {
     expect(await cluster.net.settle(store.backup('/backup'))).toMatchObject({ keys: 2 })
   })
 
+  it('refuses a replica whose first sync was interrupted', async () => {
+    const cluster = new Cluster()
+    const { net } = cluster
+    const source = await cluster.start()
+    await cluster.write(source, many(40, 'x'.repeat(100_000)))
+    const node = await net.createNode({ name: 'new', join: source.node.address, clockOffsetMs: 20_000 * DAY_MS })
+    const store = await node.store('s')
+    await net.until(() => store.size > 0)
+    net.pause(source.node)
+    await expect(net.settle(store.ready())).rejects.toEqual(withCode('ERR_NOT_CAUGHT_UP'))
+    await net.settle(store.ready())
+    await expect(net.settle(store.backup('/backup'))).rejects.toEqual(withCode('ERR_NOT_CAUGHT_UP'))
+  })
+
   it('replaces a file that may have keys with a backup that has none only if forced', async () => {
     const cluster = new Cluster()
     const a = await cluster.start()

@@ -42,7 +42,7 @@ import { validateAckOptions, validateSet, validateWrites } from './validate-opti
  */
 export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
   readonly name: string
-  /** The keys that this replica has set aside after a long absence. It is normally empty. */
+  /** The keys that this replica has set aside because they may have been deleted. It is normally empty. */
   readonly quarantine: StoreQuarantine<T>
   readonly #store: OpenStore<T>
   #closing: Promise<LeaveResult> | undefined

@@ -29,8 +29,8 @@ export async function backUpStore<T>(
   return writeBackupFile(host.files, file, (write) => writeChunks(store, write, options))
 }
 
-function assertCaughtUp<T>({ name, multiplexed }: OpenStore<T>): void {
-  if (!multiplexed.isCatchingUp) return
+function assertCaughtUp<T>({ name, replica, multiplexed }: OpenStore<T>): void {
+  if (replica.isComplete && !multiplexed.isCatchingUp) return
   const problem = `store "${name}" has not caught up with its cluster, so a backup could lack keys`
   const advice = 'wait until the node has joined and the store is ready, use another replica, or pass force (--force)'
   throw new HearsayError('ERR_NOT_CAUGHT_UP', `${problem}: ${advice}`)

@@ -31,7 +31,7 @@ export function quarantineWarning(store: string, { keys }: StoreQuarantinedEvent
 export function quarantineFinding(store: string, size: number): Finding {
   return {
     code: 'ERR_STORE_QUARANTINE',
-    message: `store "${store}" has set aside ${plural(size, 'key')} from an old replica or backup that may have been deleted since`,
+    message: `store "${store}" has set aside ${plural(size, 'key')} that came from an old replica or backup and may have been deleted`,
     advice: `List them with \`hearsay store quarantine --store ${store}\` and add --restore or --discard, or use store.quarantine`,
   }
 }
