@@ -51,7 +51,7 @@ export class Gauge implements AsyncIterable<Aggregate>, Disposable {
    * still time. Gauges with the same name on one node share one value; the last `set()` wins.
    *
    * @param value - A finite number, or a function that is called once per round. If the function does not return a
-   *   finite number, this node contributes no value to that round.
+   *   finite number, this node contributes no value to that round. An exception also emits the warning `ERR_CALLBACK`.
    * @throws {HearsayError} `ERR_BAD_OPTION` if `value` is neither a finite number nor a function; `ERR_CLOSED`.
    * @example
    * node.aggregate('heap').set(() => process.memoryUsage().heapUsed)

@@ -89,19 +89,17 @@ describe('Gauge', () => {
     expect(load.latest?.nodes.value).toBeCloseTo(2, 3)
   })
 
-  it('survives a source that throws and rethrows the error as uncaught', async () => {
+  it.each(['throws', 'rejects'])('survives a source that %s, and emits a warning', async (kind) => {
     const net = virtualNetwork()
     const node = await net.createNode({ name: 'a' })
-    const errors: unknown[] = []
-    const before = process.listeners('uncaughtException')
-    process.removeAllListeners('uncaughtException')
-    process.once('uncaughtException', (error) => errors.push(error))
+    const warnings: unknown[] = []
+    node.on('warning', (warning) => warnings.push(warning))
     node.aggregate('load').set(() => {
-      throw new Error('mine')
+      if (kind === 'throws') throw new Error('mine')
+      return Promise.reject(new Error('mine')) as never
     })
     await net.advance(10)
-    for (const listener of before) process.on('uncaughtException', listener)
-    expect(errors).toMatchObject([{ message: 'mine' }])
+    expect(warnings).toMatchObject([{ code: 'ERR_CALLBACK', message: 'the gauge "load" function failed: mine' }])
     node.aggregate('load').set(2)
     await net.advance(2 * EPOCH_MS)
     expect(node.aggregate('load').latest?.mean.value).toBe(2)

@@ -1,11 +1,11 @@
 import { type Aggregate, AGGREGATION_PROTOCOL, Aggregation, type QuantitySource } from '../../protocols/state/index.ts'
 import { checkSignalOption } from '../../node/option-types.ts'
 import { badOption, HearsayError } from '../../base/errors.ts'
+import { guarded } from '../shared/context.ts'
 import { DrainState } from '../shared/drain-state.ts'
 import { checkName } from '../shared/validation.ts'
 import { Gauge, type GaugeHost, type GaugeOptions } from './gauge.ts'
 import type { PluginContext } from '../../node/plugin.ts'
-import { safely } from '../../node/safely.ts'
 
 /** The maximum number of gauge names in a cluster. Each adds a few hundred bytes to every aggregation message. */
 const MAX_GAUGES = 64
@@ -51,7 +51,9 @@ export class Gauges implements GaugeHost {
       throw badOption(
         `gauge "${name}" must be set to a finite number or a function, got ${typeof source === 'number' ? source : typeof source}`,
       )
-    this.#context.run(() => this.#layer.set(name, typeof source === 'function' ? () => callSource(source) : source))
+    const context = this.#context
+    const safe = typeof source === 'function' ? () => guarded(context, `gauge "${name}"`, undefined, source) : source
+    context.run(() => this.#layer.set(name, safe))
   }
 
   /** The latest result for every gauge name in the cluster. */
@@ -81,13 +83,4 @@ export class Gauges implements GaugeHost {
     this.#open.set(name, new Set())
     this.#context.run(() => this.#layer.set(name, noValue))
   }
-}
-
-/** Calls a user's function without letting an exception interrupt the protocol. */
-function callSource(source: () => number | undefined): number | undefined {
-  let value: number | undefined
-  safely(() => {
-    value = source()
-  })
-  return value
 }

@@ -13,6 +13,8 @@ export interface Content {
   read(chunk: number, buffer: Uint8Array): Promise<Uint8Array>
   /** Returns whether this content is the file at `path` and is unmodified. */
   isAt(path: string): Promise<boolean>
+  /** Returns whether its file, if it has one, is still at its path with the same size and modification time. */
+  isInPlace(): Promise<boolean>
   close(): Promise<void>
 }
 
@@ -35,6 +37,10 @@ export class BytesContent implements Content {
 
   async isAt(): Promise<boolean> {
     return false
+  }
+
+  async isInPlace(): Promise<boolean> {
+    return true
   }
 
   async close(): Promise<void> {}

@@ -1,5 +1,4 @@
 import { CHUNK_BYTES } from '../../protocols/dissemination/index.ts'
-import { safely } from '../../node/safely.ts'
 import type { Host } from '../../host/host.ts'
 import type { Operation } from '../shared/pending-operations.ts'
 import { withChunkBuffer } from './chunk-buffers.ts'
@@ -28,7 +27,7 @@ export async function copyInto(
       operation.throwIfFailed()
       const chunk = bytes / CHUNK_BYTES
       await withChunkBuffer(async (buffer) => target.write(chunk, await content.read(chunk, buffer)))
-      safely(() => onProgress?.({ size, bytes: Math.min(size, bytes + CHUNK_BYTES), fetched: 0 }))
+      onProgress?.({ size, bytes: Math.min(size, bytes + CHUNK_BYTES), fetched: 0 })
     }
     await target.finish()
   } finally {

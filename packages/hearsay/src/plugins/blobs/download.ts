@@ -1,7 +1,6 @@
 import { hexToBytes } from '@noble/hashes/utils.js'
 import type { Manifest } from '../../protocols/dissemination/bulk/manifest.ts'
 import { HearsayError } from '../../base/errors.ts'
-import { safely } from '../../node/safely.ts'
 import type { Operation } from '../shared/pending-operations.ts'
 import type { Content } from './content.ts'
 import type { OnContentError, TransferContext } from './content-source.ts'
@@ -68,7 +67,7 @@ export class Download {
   #createStore(target: TargetFile): TargetStore {
     const { context, operation, options, onReadError } = this.#setup
     const { size } = target
-    const onBytes: OnBytes = (bytes, fetched) => safely(() => options.onProgress?.({ size, bytes, fetched }))
+    const onBytes: OnBytes = (bytes, fetched) => options.onProgress?.({ size, bytes, fetched })
     return new TargetStore(context, target, operation, onBytes, onReadError)
   }
 

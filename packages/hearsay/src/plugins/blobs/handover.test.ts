@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { HearsayNode, LeaveResult } from '../../index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
+import { type MemoryDisk, type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 
 type Three = [HearsayNode, HearsayNode, HearsayNode]
 const SLOW = { bandwidth: { bytesPerSecond: 200_000 } }
@@ -71,6 +71,46 @@ describe('leave() with payloads', () => {
     await net.settle(Promise.all([a, b].map((node) => accept(node).share(BYTES))))
     const results = await net.settle(Promise.all([a.leave(), b.leave()]))
     expect(results.map(reasons)).toEqual([['no-peer'], ['no-peer']])
+  })
+
+  describe.each<[string, (disk: MemoryDisk) => void]>([
+    ['overwritten', (disk) => disk.writeFile('/copy', new Uint8Array(BYTES.length))],
+    ['truncated', (disk) => disk.writeFile('/copy', '')],
+    ['removed', (disk) => disk.remove('/copy')],
+  ])('and a holder whose file was %s', (_, damage) => {
+    it.each(['fetched', 'shared'])('reports the payload, and the holder drops its %s copy', async (origin) => {
+      const net = virtualNetwork()
+      const [a, b] = await cluster(net)
+      const warnings: string[] = []
+      b.on('warning', ({ message }) => warnings.push(message))
+      const { id } = await net.settle(a.share(BYTES))
+      if (origin === 'shared') net.disk(b).writeFile('/copy', BYTES)
+      await net.settle(origin === 'shared' ? b.share('/copy') : b.fetch(id, '/copy'))
+      damage(net.disk(b))
+      expect(reasons(await net.settle(a.leave()))).toEqual(['no-peer'])
+      expect([b.stats().payloads.offered, warnings]).toEqual([0, [expect.stringContaining('stopped sharing')]])
+    })
+
+    it('hands the payload over again', async () => {
+      const net = virtualNetwork()
+      const [a, b, c] = await cluster(net)
+      b.acceptPayloads(({ id }) => b.fetch(id, '/copy'))
+      const { id } = await net.settle(a.share(BYTES))
+      await net.settle(b.fetch(id, '/copy'))
+      damage(net.disk(b))
+      expect(reasons(await net.settle(a.leave()))).toEqual([])
+      expect(Buffer.from(BYTES).equals(net.disk(b).readFile('/copy') ?? Buffer.of())).toBe(true)
+      expect((await net.settle(c.fetch(id, '/copy'))).size).toBe(BYTES.length)
+    })
+  })
+
+  it('does not count bytes that the handler has shared and then modified', async () => {
+    const net = virtualNetwork()
+    const [a, b] = await cluster(net)
+    const copy = BYTES.slice()
+    b.acceptPayloads(() => b.share(copy).then(() => copy.fill(0)))
+    await net.settle(a.share(BYTES))
+    expect(reasons(await net.settle(a.leave()))).toEqual(['no-peer'])
   })
 
   it('tries the next member if one declines, fails or is silent', async () => {

@@ -25,6 +25,8 @@ export interface HandoverHost {
   peers(): string[]
   /** Resolves when the fetch of a payload has ended, if one is in progress. */
   fetched(id: string): Promise<unknown> | undefined
+  /** Stops sharing those of the payloads whose local copy is damaged. Rejects if the node is leaving or closed. */
+  verify(ids: readonly string[]): Promise<void>
   /** Rejects the calls that are in progress. */
   cancelCalls(): void
 }
@@ -63,22 +65,27 @@ export class Handover {
   async #onFind(requested: readonly string[]): Promise<string> {
     const ids = requested.slice(0, MAX_PAYLOADS)
     for (const id of ids) await this.#host.fetched(id)
-    return [...ids.filter((id) => this.#holds(id)), this.#handler === undefined ? '' : ACCEPTING].join(' ')
+    return [...(await this.#held(ids)), this.#handler === undefined ? '' : ACCEPTING].join(' ')
   }
 
   async #onOffer([id = '', sizeText]: readonly string[], from: string): Promise<string> {
     const size = Number(sizeText)
     if (!isPayloadId(id) || !Number.isSafeInteger(size) || size < 0) return ''
+    if ((await this.#held([id])).length > 0) return id
     try {
-      if (!this.#holds(id)) await this.#handler?.({ id, size, from })
+      await this.#handler?.({ id, size, from })
     } catch (error) {
       if (!this.state.isDraining) warnOfCallback(this.#context, 'acceptPayloads', error)
     }
-    return this.#holds(id) ? id : ''
+    return (await this.#held([id])).join(' ')
   }
 
-  #holds(id: string): boolean {
-    return !this.state.isDraining && this.#host.local.get(id) !== undefined
+  /** Returns the payloads that this node may confirm: it has verified its copy, and is not leaving. */
+  async #held(ids: readonly string[]): Promise<string[]> {
+    const isShared = (id: string): boolean => this.#host.local.get(id) !== undefined
+    const shared = ids.filter(isShared)
+    await this.#host.verify(shared)
+    return this.state.isDraining ? [] : shared.filter(isShared)
   }
 
   async #drain({ signal, report }: Drain): Promise<void> {

@@ -36,7 +36,7 @@ export interface PayloadProgress {
 export interface ShareOptions {
   /** Cancels the operation, or stops sharing the payload if the operation has completed. */
   readonly signal?: AbortSignal
-  /** Called after each 64 KiB chunk. */
+  /** Called after each 64 KiB chunk. An exception emits the warning `ERR_CALLBACK`, and the operation continues. */
   readonly onProgress?: (progress: PayloadProgress) => void
 }
 

@@ -80,7 +80,11 @@ export class PayloadFile implements Content {
 
   async isAt(path: string): Promise<boolean> {
     const [atPath, opened] = await Promise.all([this.#files.stat(path).catch(() => undefined), this.#handle.stat()])
-    return atPath?.id === opened.id && atPath.modifiedAtMs === this.#finalMtime
+    return atPath?.id === opened.id && atPath.size === this.size && atPath.modifiedAtMs === this.#finalMtime
+  }
+
+  isInPlace(): Promise<boolean> {
+    return this.isAt(this.#path)
   }
 
   close(): Promise<void> {

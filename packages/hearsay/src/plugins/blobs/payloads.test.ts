@@ -248,6 +248,22 @@ describe('large payloads', () => {
     expect(net.disk(b).list()).toEqual([])
   })
 
+  it.each(['share', 'download', 'local copy'])('warns of a progress callback that throws in a %s', async (kind) => {
+    const net = virtualNetwork()
+    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const { id } = await net.settle(a.share(payload(CHUNK)))
+    const node = kind === 'download' ? b : a
+    const warnings: string[] = []
+    node.on('warning', ({ code }) => warnings.push(code))
+    const onProgress = (): void => {
+      throw new Error('mine')
+    }
+    const call = kind === 'share' ? node.share(payload(CHUNK), { onProgress }) : node.fetch(id, '/x', { onProgress })
+    expect((await net.settle(call)).id).toBe(id)
+    await net.advance(10)
+    expect(warnings).toEqual(['ERR_CALLBACK'])
+  })
+
   it('works between nodes that have broadcasts disabled', async () => {
     const net = virtualNetwork()
     const a = await net.createNode({ name: 'a', broadcasts: false })

@@ -4,8 +4,7 @@ import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
 import { Bulk, BULK_PROTOCOL, payloadId, createManifest, MAX_BYTES } from '../../protocols/dissemination/index.ts'
 import { badOption, checkString, HearsayError } from '../../base/errors.ts'
 import type { PluginContext } from '../../node/plugin.ts'
-import { safely } from '../../node/safely.ts'
-import { nameOf } from '../shared/context.ts'
+import { guarded, nameOf } from '../shared/context.ts'
 import { Operation } from '../shared/pending-operations.ts'
 import { rendezvous } from '../rendezvous/index.ts'
 import { hashChunks } from './chunk-hashes.ts'
@@ -20,6 +19,8 @@ import { PayloadFile } from './payload-file.ts'
 import type { SharedPayload } from './shared-payload.ts'
 
 const SHARE_OPTION_TYPES: OptionTypes<ShareOptions> = { signal: ['object'], onProgress: ['function'] }
+/** How much is hashed again to answer one request of a leaving member, which cannot wait for a very large file. */
+const MAX_REHASHED_BYTES = 64 * 1024 * 1024
 
 /** A fetch in progress. */
 interface Fetch {
@@ -57,6 +58,7 @@ export class Payloads {
       local: this.#local,
       peers: () => bulk.peers.sample(bulk.peers.neighbors.length).map((peer) => nameOf(context, peer)),
       fetched: (id) => this.#fetches.get(id)?.settled,
+      verify: (ids) => this.#verify(ids),
       cancelCalls: () => this.#cancelCalls('the node is leaving'),
     })
   }
@@ -73,7 +75,7 @@ export class Payloads {
       const content =
         typeof source === 'string' ? await PayloadFile.open(files, files.resolve(source)) : new BytesContent(source)
       try {
-        return await this.#offer(content, operation, options)
+        return await this.#offer(content, operation, this.#guardProgress(options))
       } catch (error) {
         await content.close()
         throw error
@@ -88,7 +90,7 @@ export class Payloads {
       if (this.#targets.has(target)) throw new HearsayError('ERR_BUSY', `${target} is being written by another fetch`)
       this.#targets.add(target)
       try {
-        return await this.#fetchInto(id, target, operation, options)
+        return await this.#fetchInto(id, target, operation, this.#guardProgress(options))
       } finally {
         this.#targets.delete(target)
       }
@@ -103,6 +105,16 @@ export class Payloads {
 
   #cancelCalls(message: string): void {
     for (const operation of this.#operations) operation.fail(new HearsayError('ERR_CLOSED', message))
+  }
+
+  /** Returns options whose `onProgress` emits a warning instead of throwing. */
+  #guardProgress(options: FetchOptions): FetchOptions {
+    const { onProgress } = options
+    if (onProgress === undefined) return options
+    return {
+      ...options,
+      onProgress: (progress) => guarded(this.#context, 'onProgress', undefined, () => onProgress(progress)),
+    }
   }
 
   /** Runs an operation that is canceled when the signal aborts or the node closes. */
@@ -125,7 +137,7 @@ export class Payloads {
       throw new HearsayError('ERR_TOO_LARGE', `the payload is ${size} bytes, which exceeds the limit of ${MAX_BYTES}`)
     const onStep = (bytes: number): void => {
       operation.throwIfFailed()
-      safely(() => onProgress?.({ size, bytes, fetched: 0 }))
+      onProgress?.({ size, bytes, fetched: 0 })
     }
     const hashes = await operation.race(hashChunks(this.#context.host, content, onStep))
     const manifest = createManifest(size, hashes, sha256)
@@ -158,6 +170,24 @@ export class Payloads {
       await payload.close()
       throw error
     }
+  }
+
+  /** Stops sharing those of the payloads whose local copy has changed or is gone. */
+  #verify(ids: readonly string[]): Promise<void> {
+    return this.#run(undefined, async (operation) => {
+      let budget = MAX_REHASHED_BYTES
+      for (const id of ids) {
+        const content = this.#local.get(id)?.content
+        if (content === undefined) continue
+        if (!(await operation.race(content.isInPlace().catch(() => false)))) {
+          const message = `the file of payload ${id} was modified, moved or removed`
+          this.#local.onError(content, new HearsayError('ERR_FILE', message))
+        } else if (content.size <= budget) {
+          budget -= content.size
+          await this.#dropIfDamaged(id, operation)
+        }
+      }
+    })
   }
 
   /** Hashes the local copy of a payload again, because its file may have been damaged or overwritten since. */

@@ -68,6 +68,10 @@ export class TargetFile implements Content {
     return this.#opened.isAt(path)
   }
 
+  isInPlace(): Promise<boolean> {
+    return this.isAt(this.#path)
+  }
+
   /**
    * Flushes the complete file and renames it to its final path.
    *

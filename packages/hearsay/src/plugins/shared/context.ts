@@ -6,10 +6,15 @@ import type { PluginContext } from '../../node/plugin.ts'
 /** A plugin's context, whatever its statistics are. */
 export type Context = Omit<PluginContext, 'stats'>
 
-/** Calls a function that the application supplied. If it throws, emits a warning and returns the fallback. */
+/**
+ * Calls a function that the application supplied. If it throws, emits a warning and returns the fallback. If it returns
+ * a promise that rejects, emits the warning then.
+ */
 export function guarded<T>(context: Context, option: string, fallback: T, callback: () => T): T {
   try {
-    return callback()
+    const result = callback()
+    if (result instanceof Promise) result.catch((error: unknown) => warnOfCallback(context, option, error))
+    return result
   } catch (error) {
     warnOfCallback(context, option, error)
     return fallback
