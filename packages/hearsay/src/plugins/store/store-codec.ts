@@ -4,6 +4,16 @@ import type * as state from '../../protocols/state/index.ts'
 import { type Codec, encodeValue } from '../shared/codec.ts'
 import type { ConflictPolicy, StoredEntry } from './store-api.ts'
 
+/** The result of a merge function that threw. An exception would end the replica's iteration over the other keys. */
+class FailedMerge extends Uint8Array {
+  readonly cause: unknown
+
+  constructor(cause: unknown) {
+    super()
+    this.cause = cause
+  }
+}
+
 /** Converts a protocol-level entry to its public form. @throws {HearsayError} `ERR_UNDECODABLE` */
 export function storedEntry<T>(
   codec: Codec<T>,
@@ -45,10 +55,19 @@ function mergeEncoded<T>(codec: Codec<T>, encoded: readonly Uint8Array[], merge:
       return bytes
     }
   }
-  return new Uint8Array(encodeValue(codec, merge(values)))
+  try {
+    return new Uint8Array(encodeValue(codec, merge(values)))
+  } catch (cause) {
+    return new FailedMerge(cause)
+  }
 }
 
 function decodeAll<T>(codec: Codec<T>, key: string, values: readonly Uint8Array[]): T[] {
+  if (values[0] instanceof FailedMerge) {
+    const { cause } = values[0]
+    const problem = `the merge function failed for ${JSON.stringify(key)} (${errorMessage(cause)})`
+    throw new HearsayError('ERR_UNDECODABLE', `${problem}: fix the function, or overwrite or delete the key`, { cause })
+  }
   try {
     return values.map((bytes) => codec.decode(bytes))
   } catch (cause) {

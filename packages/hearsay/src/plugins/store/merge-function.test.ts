@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest'
+import { virtualNetwork } from '../../testing/index.ts'
+
+it('treats only the key whose merge function throws as unreadable', async () => {
+  const net = virtualNetwork()
+  const node = await net.createNode()
+  const warnings: string[] = []
+  node.on('warning', ({ code }) => warnings.push(code))
+  const cause = new Error('mine')
+  const merge = (): never => {
+    throw cause
+  }
+  const store = await node.store('s', { conflicts: { '': merge } })
+  await net.settle(store.ready())
+  for (const value of ['1', '2']) await store.set('bad', value, { seen: [] })
+  await store.set('good', '3')
+
+  expect([...store.entries()].map(([key]) => key)).toEqual(['good'])
+  const change = await net.settle(store.watch('', { since: 0 })[Symbol.asyncIterator]().next())
+  expect(change.value).toMatchObject({ key: 'good' })
+  expect(() => store.get('bad')).toThrow(expect.objectContaining({ code: 'ERR_UNDECODABLE', cause }))
+  await net.advance(10)
+  expect(warnings).toEqual(['ERR_UNDECODABLE'])
+  await store.set('bad', '4')
+  expect(store.get('bad')?.text).toBe('4')
+})
