@@ -73,6 +73,11 @@ export function encodeUtf8(text: string): Uint8Array {
   return bytes
 }
 
+/** Returns whether `text` contains half of a surrogate pair, in which case it may be decoded as another string. */
+export function hasLoneSurrogate(text: string): boolean {
+  return /\p{Surrogate}/u.test(text)
+}
+
 function isEscapedByte(unit: number): boolean {
   return unit >= 0xdc80 && unit <= 0xdcff
 }

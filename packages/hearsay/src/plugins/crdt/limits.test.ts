@@ -157,8 +157,39 @@ describe('the size limit of a CRDT', () => {
   })
 })
 
+describe('a string with a lone surrogate', () => {
+  it.each(['\ud83d', 'a\udc80', '\udcc3\udca9'])('is rejected as a key, an item or a value (%j)', async (text) => {
+    const node = await virtualNetwork().createNode()
+    const [lww, map] = [node.crdt('lww', LwwMap).value, node.crdt('map', OrMap).value]
+    const [set, top] = [node.crdt('set', OrSet).value, node.crdt('top', TopK).value]
+    lww.set('é', '😀')
+    set.add('é')
+    const withKey = [
+      () => lww.set(text, 1),
+      () => lww.delete(text),
+      () => map.at(text, OrSet),
+      () => map.delete(text),
+      () => top.add(text),
+    ]
+    const withValue = [
+      () => set.add(text),
+      () => set.delete(text),
+      () => lww.set('key', [{ name: text }]),
+      () => node.crdt('last', LwwRegister).value.set({ [text]: 1, '\ue000': 2 }),
+      () => node.crdt('all', MvRegister).value.set(text),
+    ]
+    const error = (code: string): Error =>
+      expect.objectContaining({ code, message: expect.stringMatching('surrogate') })
+    for (const call of withKey) expect(call).toThrow(error('ERR_BAD_KEY'))
+    for (const call of withValue) expect(call).toThrow(error('ERR_NOT_PLAIN'))
+    expect([[...lww.entries()], map.keys(), set.values(), top.top(1)]).toEqual([[['é', '😀']], [], ['é'], []])
+  })
+})
+
 describe('a wrong clock', () => {
-  it.each([1, -1, 3650, -3650])('affects only the key that was written while it was off by %d days', async (days) => {
+  const DAYS = [1, -1, 3650, -3650, 101 * 365, 5000 * 365, 60_000 * 365]
+
+  it.each(DAYS)('affects only the key that was written while it was off by %d days', async (days) => {
     const net = virtualNetwork()
     const nodes = await createConnectedCluster(net, 3)
     const [a, b] = nodes as Pair
@@ -187,5 +218,6 @@ describe('a wrong clock', () => {
     heal()
     await net.advance(10_000)
     expect(maps.map((map) => map.get('other'))).toEqual(['later', 'later', 'later'])
+    expect(await net.settle(b.leave())).toEqual({ unconfirmed: [] })
   })
 })

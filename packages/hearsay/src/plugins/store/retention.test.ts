@@ -194,6 +194,23 @@ describe('a deleted key', () => {
   })
 })
 
+describe('a write under a clock that is far ahead', () => {
+  it.each([101, 5000, 60_000])('replicates, and can be overwritten and deleted (%i years)', async (years) => {
+    const cluster = new Cluster()
+    const { net } = cluster
+    const [a, b] = await cluster.startAll(2, ['old'])
+    net.jumpClock(a.node, years * 365 * DAY_MS)
+    await net.settle(a.store.batch(['x', 'y', 'z'].map((key) => ({ key, value: 'ahead' }))))
+    await net.advance(3000)
+    net.jumpClock(a.node, -years * 365 * DAY_MS)
+    expect(await cluster.converge(a, b)).toEqual(['old', 'x', 'y', 'z'])
+    await net.settle(Promise.all([a.store.delete('x'), a.store.set('y', 'a'), b.store.set('z', 'b')]))
+    expect(await cluster.converge(a, b)).toEqual(['old', 'y', 'z'])
+    expect([b.store.get('y')?.text, a.store.get('z')?.text, b.warnings]).toEqual(['a', 'b', []])
+    expect(await net.settle(a.node.leave())).toEqual({ unconfirmed: [] })
+  })
+})
+
 describe('a tombstone', () => {
   it('is purged on time while other keys keep being overwritten', async () => {
     const cluster = new Cluster({ tombstoneMs: 120_000 })

@@ -1,5 +1,5 @@
 import { resolveNumericOptions } from '../../../base/numeric-options.ts'
-import { compareTimestamps, MAX_LOGICAL, type HybridTimestamp } from './timestamp.ts'
+import { compareTimestamps, MAX_CLOCK_MS, MAX_LOGICAL, type HybridTimestamp } from './timestamp.ts'
 
 /** Options for a {@link HybridClock}. */
 export interface HybridClockOptions {
@@ -60,7 +60,7 @@ export class HybridClock {
    * than `maxAheadMs` ahead of the wall clock. A wrong clock therefore affects only the keys that were written with it.
    */
   next(seen?: HybridTimestamp): HybridTimestamp {
-    const wallMs = this.#now()
+    const wallMs = Math.min(this.#now(), MAX_CLOCK_MS)
     const { node, maxAheadMs } = this.#options
     const isPlausible = (stamp: HybridTimestamp): boolean => stamp.wallMs - wallMs <= maxAheadMs
     const own = isPlausible(this.#last) ? this.#last : undefined

@@ -14,11 +14,15 @@ export interface HybridTimestamp {
 /** The largest logical counter. Its 16 bits and 48 bits of time make up the 64 bits of the paper. */
 export const MAX_LOGICAL = 0xffff
 
+/** A wall clock that reads later than this, 2^46 ms or the year 4199, counts as this time in timestamps. */
+export const MAX_CLOCK_MS = 0x4000_0000_0000
+
 /**
- * How far ahead of the local clock a received timestamp may be: 100 years. A write made under a wrong clock is accepted,
- * because rejecting it would lose it. The bound only leaves room for the later writes that must be ordered after it.
+ * How far ahead of the local clock a received timestamp may be: about 4,460 years. It exceeds {@link MAX_CLOCK_MS}, so
+ * every write is accepted, however wrong either clock is. The bound only keeps a forged timestamp from using up the room
+ * for the later writes that must be ordered after it.
  */
-export const MAX_FUTURE_MS: number = 100 * 365 * 86_400_000
+export const MAX_FUTURE_MS: number = 2 * MAX_CLOCK_MS
 
 /** Orders timestamps by time, then logical counter, then node. Returns a negative number if `a` is earlier. */
 export function compareTimestamps(a: HybridTimestamp, b: HybridTimestamp): number {

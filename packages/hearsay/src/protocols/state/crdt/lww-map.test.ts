@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { createReplicas, exchange } from '../../../../../../test/support/replicas.ts'
 import { HybridClock } from '../clocks/hybrid-clock.ts'
+import { MAX_FUTURE_MS } from '../clocks/timestamp.ts'
 import { decodeState } from './crdt.ts'
 import { LwwMap } from './lww-map.ts'
 import { LwwRegister } from './lww-register.ts'
@@ -37,15 +38,6 @@ describe('LwwMap', () => {
     a.receive(b.encode())
     expect([a.value.get('door'), a.value.get('lamp')]).toEqual(['shut', 'on'])
   })
-
-  it('supports keys with lone surrogates', () => {
-    const [a, b] = createReplicas(LwwMap, 'ab') as [TestReplica<LwwMap>, TestReplica<LwwMap>]
-    a.value.set('\ud800', 1)
-    exchange([a, b])
-    b.value.set('\ud800', 2)
-    exchange([a, b])
-    expect([a.value.get('\ud800'), [...a.value.entries()].length]).toEqual([2, 1])
-  })
 })
 
 describe('LwwRegister', () => {
@@ -61,17 +53,16 @@ describe('LwwRegister', () => {
     expect([a.value.value, b.value.value]).toEqual(['right', 'right'])
   })
 
-  it('rejects a remote write from 200 years ahead, but can overwrite one that is already stored', () => {
-    const [a] = createReplicas(LwwRegister, 'a', () => 6.4e12) as [TestReplica<LwwRegister>]
-    const [b] = createReplicas(LwwRegister, 'b') as [TestReplica<LwwRegister>]
-    a.value.set('from the future')
+  it('rejects a forged timestamp, but can overwrite one that is already stored', () => {
+    const [a, b] = createReplicas(LwwRegister, 'ab') as [TestReplica<LwwRegister>, TestReplica<LwwRegister>]
+    a.state.set('', { stamp: { wallMs: MAX_FUTURE_MS + 5, logical: 0, node: 0 }, value: 'forged' })
     expect(() => b.receive(a.encode())).toThrow(
-      'a timestamp of node 0 is 3246400000000 ms later than the allowed clock skew permits',
+      'a timestamp of node 0 is 5 ms later than the allowed clock skew permits',
     )
     expect(b.value.value).toBeUndefined()
     b.state.merge(decodeState(LwwRegister, a.encode()))
     b.value.set('now')
-    a.receive(b.encode())
+    a.state.merge(decodeState(LwwRegister, b.encode()))
     expect(a.value.value).toBe('now')
   })
 })

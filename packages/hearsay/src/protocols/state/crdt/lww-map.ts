@@ -1,7 +1,7 @@
 import { HearsayError } from '../../../base/errors.ts'
 import { copyValue, type PlainValue } from '../encoding/plain-value.ts'
 import type { ReplicaContext } from './crdt.ts'
-import { normalizeText } from './names.ts'
+import { checkKey } from './names.ts'
 import { LwwState } from './lww-state.ts'
 import { MAX_CONTENT_BYTES } from './size-limits.ts'
 
@@ -25,23 +25,23 @@ export class LwwMap {
 
   /** Returns the value of a key, or undefined if the key is absent. */
   get(key: string): PlainValue | undefined {
-    return this.#context.state.get(normalizeText(key))?.value
+    return this.#context.state.get(checkKey(key))?.value
   }
 
   /**
    * Sets a key to a copy of `value`.
    * @throws {PlainValueError} If it is not a plain value.
    * @throws {HearsayError} `ERR_TOO_LARGE` if the entries would exceed 8 MiB, or the key has never been set and the
-   *   tombstones exceed 8 MiB.
+   *   tombstones exceed 8 MiB; `ERR_BAD_KEY` if the key has a lone surrogate.
    */
   set(key: string, value: PlainValue): void {
-    this.#write(normalizeText(key), copyValue(value))
+    this.#write(checkKey(key), copyValue(value))
   }
 
   /** Deletes a key. Returns whether it existed. */
   delete(key: string): boolean {
     const exists = this.get(key) !== undefined
-    if (exists) this.#write(normalizeText(key), undefined)
+    if (exists) this.#write(key, undefined)
     return exists
   }
 

@@ -1,5 +1,5 @@
 import type { CausalType } from './causal-type.ts'
-import { normalizeText } from './names.ts'
+import { checkKey } from './names.ts'
 import { badOption } from '../../../base/errors.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { DotStore } from './dot-store.ts'
@@ -50,6 +50,6 @@ export class OrMap {
   }
 
   #pathTo(key: string): Path {
-    return [...this.#path, normalizeText(key)]
+    return [...this.#path, checkKey(key)]
   }
 }

@@ -31,7 +31,7 @@ export class OrSet {
   }
 
   has(element: PlainValue): boolean {
-    return this.#context.state.at([...this.#path, element]).length > 0
+    return this.#context.state.at([...this.#path, copyValue(element)]).length > 0
   }
 
   /** Adds a copy of `element`. @throws {PlainValueError} If it is not a plain value. */

@@ -2,7 +2,7 @@ import { validateAmount } from './amount.ts'
 import { OptionError } from '../../../base/option-error.ts'
 import { HearsayError } from '../../../base/errors.ts'
 import type { ReplicaContext } from './crdt.ts'
-import { normalizeText } from './names.ts'
+import { checkKey } from './names.ts'
 import {
   CAPACITY,
   type CountEstimate,
@@ -46,7 +46,7 @@ export class TopK {
   add(item: string, times = 1): void {
     const { state, writer } = this.#context
     const delta = new TopKState()
-    delta.replace(writer, addToCounters(state.get(writer), normalizeText(item), validateAmount('TopK', times)))
+    delta.replace(writer, addToCounters(state.get(writer), checkKey(item), validateAmount('TopK', times)))
     this.#context.apply(delta)
   }
 

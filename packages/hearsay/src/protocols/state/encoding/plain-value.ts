@@ -1,7 +1,7 @@
 import { isUint8Array } from '../../../base/bytes.ts'
 import { HearsayError } from '../../../base/errors.ts'
 import { flatString } from '../../../base/flat-string.ts'
-import { utf8Length } from '../../../base/utf8.ts'
+import { hasLoneSurrogate, utf8Length } from '../../../base/utf8.ts'
 import { varintLength } from '../../../base/varint.ts'
 import { ByteReader } from './byte-reader.ts'
 import { ByteWriter } from './byte-writer.ts'
@@ -17,8 +17,8 @@ export type PlainValue =
   | { readonly [name: string]: PlainValue }
 
 /**
- * Thrown for a value that cannot be replicated, such as a function, undefined, NaN, a class instance or excessive
- * nesting.
+ * Thrown for a value that cannot be replicated, such as a function, undefined, NaN, a class instance, a string
+ * with a lone surrogate or excessive nesting.
  *
  * @example
  * try {
@@ -33,7 +33,7 @@ export class PlainValueError extends HearsayError {
   constructor(problem: string) {
     super(
       'ERR_NOT_PLAIN',
-      `${problem} cannot be replicated: use null, booleans, finite numbers, strings, Uint8Arrays, arrays and plain objects`,
+      `${problem} cannot be replicated: use null, booleans, finite numbers, well-formed strings, Uint8Arrays, arrays and plain objects`,
     )
     this.name = 'PlainValueError'
   }
@@ -115,7 +115,9 @@ export function sizeOfText(text: string): number {
 
 /** Returns a deep copy of a value, exactly as peers will decode it. @throws {PlainValueError} */
 export function copyValue(value: PlainValue): PlainValue {
-  return readValue(new ByteReader(encodeValue(value)))
+  const bytes = encodeValue(value) // first, because it limits the nesting
+  if (!isWellFormed(value)) throw new PlainValueError('a string with half of a surrogate pair')
+  return readValue(new ByteReader(bytes))
 }
 
 /** Returns a string that is equal for two values only if the values are equal. @throws {PlainValueError} */
@@ -127,6 +129,14 @@ export function keyOfValue(value: PlainValue): string {
 export function compareValues(a: PlainValue, b: PlainValue): number {
   const [first, second] = [keyOfValue(a), keyOfValue(b)]
   return first === second ? 0 : first < second ? -1 : 1
+}
+
+/** Returns whether all strings and field names in a value survive UTF-8 encoding. */
+function isWellFormed(value: PlainValue): boolean {
+  if (typeof value === 'string') return !hasLoneSurrogate(value)
+  if (typeof value !== 'object' || value === null || isUint8Array(value)) return true
+  if (Array.isArray(value)) return value.every(isWellFormed)
+  return Object.entries(value).every(([name, field]) => !hasLoneSurrogate(name) && isWellFormed(field))
 }
 
 function writeNumber(value: number, into: ByteWriter): void {

@@ -101,7 +101,7 @@ function decode(bytes: Uint8Array, nowMs: number): EncodedRecord | string {
     const record = decodeRecord(bytes)
     if (!isKey(record.key)) return 'its key is invalid'
     for (const { wallMs } of record.seen)
-      if (wallMs > nowMs + MAX_FUTURE_MS) return 'it was written over 100 years from now'
+      if (wallMs > nowMs + MAX_FUTURE_MS) return 'its timestamp is later than any that a clock issues'
     for (const { value } of record.versions) if ((value?.length ?? 0) > MAX_VALUE_BYTES) return 'its value is too large'
     return record
   } catch (error) {

@@ -5,6 +5,7 @@ import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
 import { SlowStorage } from '../../../../../../test/support/slow-storage.ts'
 import { STORE_PROTOCOL, StoreError } from '../index.ts'
+import { MAX_FUTURE_MS } from '../clocks/timestamp.ts'
 import type { ReplicaDifference } from './comparison.ts'
 import { applyWrite } from './merge.ts'
 import { FORWARDING, type RecordPush, STORE_TAGS, type StoreMessage, type SummaryRequest } from './messages.ts'
@@ -242,7 +243,10 @@ describe('a pushed record', () => {
   it('is rejected if it is from the far future or invalid, but not for exceeding a local limit', () => {
     const fixture = new Fixture({ maxValueBytes: 5, maxKeys: 1 })
     const nameless = encodeRecord({ ...decodeRecord(recordOf('a', '1')), key: '\0totals' }).bytes
-    const records = [recordOf('late', '1', 101 * 365 * 86_400_000), recordOf('large', '123456'), nameless]
+    const stamp = { wallMs: NOW + MAX_FUTURE_MS + 1, logical: 0, node: 7 }
+    const versions = [{ stamp, untilMs: Number.POSITIVE_INFINITY, value: bytes('1') }]
+    const forged = encodeRecord({ key: 'late', versions, seen: [stamp], keepsAll: false, replacedUntilMs: 0 }).bytes
+    const records = [forged, recordOf('large', '123456'), nameless]
     fixture.store.onMessage(C, push(...records, recordOf('tomorrow', '1', 86_400_000)))
     expect(fixture.env.takeEvents().map((event) => (event as { key?: string }).key)).toEqual(['late', '\0totals'])
     expect([...fixture.store.entries()].map(([key]) => key)).toEqual(['large', 'tomorrow'])

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
@@ -28,11 +28,9 @@ class TestCluster {
   readonly events: string[][] = []
   readonly #stacks: Stack[] = []
   readonly #size: number
-  readonly #aheadMs: readonly number[]
 
-  constructor(size: number, loss = 0, aheadMs: readonly number[] = []) {
+  constructor(size: number, loss = 0) {
     this.#size = size
-    this.#aheadMs = aheadMs
     this.sim = new Simulation({ seed: 1, network: { latency: { kind: 'uniform', minMs: 1, maxMs: 5 }, loss } })
     this.sim.onEvent(({ index }, event) => this.#onEvent(index, event as CrdtReplicatorEvent))
     for (let i = 0; i < size; i++) this.sim.addNode((env) => this.#make(env))
@@ -59,7 +57,7 @@ class TestCluster {
     const allPeers: PeerSampler = { neighbors, sample: (count) => members.sample(count) }
     const broadcasts = stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, allPeers))
     const rendezvous = stack.mount(RENDEZVOUS_PROTOCOL, (own) => new Rendezvous(own, `n${env.self}`, members))
-    const clock = new HybridClock(() => env.now() + (this.#aheadMs[env.self] ?? 0), { node: env.self })
+    const clock = new HybridClock(() => env.now(), { node: env.self })
     const ports = { broadcasts, rendezvous, members }
     this.values[env.self] = stack.mount(VALUES_PROTOCOL, (own) => new CrdtReplicator(own, `n${env.self}`, clock, ports))
     this.#stacks[env.self] = stack
@@ -163,9 +161,12 @@ describe('CrdtReplicator', () => {
   })
 
   it('rejects timestamps far in the future and names their node', () => {
-    const cluster = new TestCluster(2, 0, [2 * MAX_FUTURE_MS])
+    const cluster = new TestCluster(2)
+    const forged = { wallMs: 1.5 * MAX_FUTURE_MS, logical: 0, node: 0 }
+    const next = vi.spyOn(HybridClock.prototype, 'next').mockReturnValue(forged)
+    onTestFinished(() => next.mockRestore())
     const [ahead, right] = [cluster.at(0).open('x', LwwRegister), cluster.at(1).open('x', LwwRegister)]
-    ahead.value.set('in 200 years')
+    ahead.value.set('forged')
     cluster.sim.run(5000)
     expect(right.value.value).toBeUndefined()
     expect(cluster.events[1]?.find((line) => line.includes('later than the allowed clock skew permits'))).toMatch(
