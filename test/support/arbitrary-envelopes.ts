@@ -104,6 +104,7 @@ const valueHeader = {
   replica: topic,
   isSynced: flag,
   canTakeOver: flag,
+  isDurable: flag,
   hasDraft: flag,
   request: uint,
 }

@@ -1,3 +1,6 @@
+import type { ReplicaContext } from '../../packages/hearsay/src/protocols/state/crdt/crdt.ts'
+import type { EscrowLedger } from '../../packages/hearsay/src/protocols/state/crdt/escrow-ledger.ts'
+import { stoppedReplicas } from '../../packages/hearsay/src/protocols/state/crdt/escrow-stranded.ts'
 import { deriveSeed, randomInt, Rng, shuffle } from '../../packages/hearsay/src/base/rng.ts'
 import type { HearsayNode, ReplicatedValue } from '../../packages/hearsay/src/index.ts'
 import type { Escrow } from '../../packages/hearsay/src/protocols/state/crdt/escrow.ts'
@@ -69,8 +72,10 @@ class Deploys {
 
   /** Describes what a remaining replica still counts after the sale, if anything. */
   get leftovers(): string | undefined {
-    const { value, stranded } = this.#pick(this.#shops).handle.value
-    return value > 0 || stranded.length > 0 ? `${value} units are left, and ${stranded.length} replicas` : undefined
+    const { value: counter, replica } = this.#pick(this.#shops).handle
+    const { state } = Reflect.get(counter, 'context') as ReplicaContext<EscrowLedger>
+    const [value, stopped] = [counter.value, stoppedReplicas(state, replica).length]
+    return value > 0 || stopped > 0 ? `${value} units are left, and ${stopped} replicas` : undefined
   }
 
   async start(): Promise<void> {

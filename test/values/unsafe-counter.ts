@@ -1,4 +1,4 @@
-import { BoundedCounter } from '../../packages/hearsay/src/protocols/state/index.ts'
+import { BoundedCounter, type EscrowResult } from '../../packages/hearsay/src/protocols/state/index.ts'
 
 /**
  * A deliberately unsafe counter: it reclaims the rights of any replica that seems dead, which may only be partitioned
@@ -7,7 +7,16 @@ import { BoundedCounter } from '../../packages/hearsay/src/protocols/state/index
 export class UnsafeCounter extends BoundedCounter {
   override onReplicaGone(prefix: string): void {
     super.onReplicaGone(prefix)
-    this.reclaim(this.stranded.map(({ replica }) => replica))
+    if (!this.#isReclaimed) this.reclaim(this.stranded.map(({ replica }) => replica))
+  }
+
+  /** Does not throw after it was reclaimed, so that a check has to catch it by the units that it oversells. */
+  override take(amount?: number): EscrowResult {
+    return this.#isReclaimed ? { granted: false, reason: 'stranded', available: 0, holders: [] } : super.take(amount)
+  }
+
+  get #isReclaimed(): boolean {
+    return this.context.state.get(this.context.replica).isLeaving
   }
 }
 

@@ -146,6 +146,8 @@ const store = await a.store('store')
 const gauge = a.aggregate('gauge')
 const shared = await net.settle(b.share(Uint8Array.of(1, 2, 3)))
 const set = await net.settle(a.crdt('set', OrSet, { durable: 'set' }))
+const tickets = await net.settle(a.crdt('tickets', Stock, { durable: 'tickets' }))
+tickets.value.add(10)
 const map = a.crdt('map', OrMap).value
 set.value.add('element')
 map.at('entry', Flag).enable()
@@ -254,7 +256,16 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
   ['quarantine', store.quarantine, { entries: [SELECTION], restore: [SELECTION], discard: [SELECTION] }],
   ['gauge', gauge, { set: [{ valid: 1, invalid: [...except('number', 'function'), undefined, Number.NaN] }] }],
   ['aggregate', gauge.latest as object, { quantile: [FRACTION] }],
-  ['value', set, { ready: [ABORTABLE], flush: [ABORTABLE], changes: [ABORTABLE] }],
+  [
+    'value',
+    tickets,
+    {
+      ready: [ABORTABLE],
+      flush: [ABORTABLE],
+      changes: [ABORTABLE],
+      take: [AMOUNT, options({ timeoutMs: number(1000, 0), signal: SIGNAL })],
+    },
+  ],
   ['OrSet', set.value, { add: [PLAIN], has: [PLAIN], delete: [PLAIN] }],
   [
     'OrMap',

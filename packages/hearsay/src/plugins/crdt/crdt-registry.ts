@@ -134,7 +134,8 @@ export class CrdtRegistry {
     })
     const advice = 'The value accepts no more updates on this node. Fix the disk, and then reopen the value.'
     const failures = [...this.#current.values()].flatMap(({ folder }) => folder?.failure ?? [])
-    return [...rejected, ...failures.map(({ code, message }) => ({ code, message, advice }))]
+    const stranded = [...this.#current.values()].flatMap(({ finding }) => finding ?? [])
+    return [...rejected, ...stranded, ...failures.map(({ code, message }) => ({ code, message, advice }))]
   }
 
   #check<S extends CrdtState<S>>(name: string, type: Crdt<S, unknown>, options: CrdtOptions): void {

@@ -162,6 +162,33 @@ describe('the handover of a CRDT', () => {
     expect(unconfirmed[0]?.message).toContain('no peer could take over the baton of value "baton"')
   })
 
+  it('reports a durable value that only in-memory peers have taken over', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    a.on('warning', () => {})
+    const inMemory = b.crdt('likes', GCounter)
+    ;(await net.settle(a.crdt('likes', GCounter, { durable: 'likes' }))).value.add(7)
+    const message = expect.stringContaining('only in-memory replicas remain')
+    expect(await net.settle(a.leave())).toMatchObject({ unconfirmed: [{ reason: 'no-peer', isOnDisk: true, message }] })
+    expect(inMemory.value.value).toBe(7)
+  })
+
+  it.each(['slow', 'frozen'])('waits for a %s durable peer, although an in-memory peer has confirmed', async (fault) => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await createConnectedCluster(net, 3)) as Trio
+    a.on('warning', () => {})
+    b.crdt('likes', GCounter)
+    const own = await net.settle(a.crdt('likes', GCounter, { durable: 'likes' }))
+    const other = await net.settle(c.crdt('likes', GCounter, { durable: 'likes' }))
+    await net.advance(5000)
+    if (fault === 'slow') net.addLatency(150, [c], [a, b])
+    else net.pause(c)
+    own.value.add(7)
+    const { unconfirmed } = await net.settle(own.close({ timeoutMs: 3000 }))
+    if (fault === 'slow') expect([unconfirmed, other.value.value]).toEqual([[], 7])
+    else expect(unconfirmed).toMatchObject([{ reason: 'timeout', message: expect.stringContaining('no durable peer') }])
+  })
+
   it('finds a peer in a cluster that is too large to ask every member', async () => {
     const net = virtualNetwork()
     const nodes = await createConnectedCluster(net, 36)
@@ -194,6 +221,29 @@ describe('ready()', () => {
     await net.settle(late.ready())
     await net.advance(60_000)
     expect(a.stats().messagesSent).toMatchObject({ connection: { values_delta: 1 } })
+  })
+
+  it.each(['freezes', 'crashes'])('rejects if the only peer with the value %s during the first sync', async (fault) => {
+    const net = virtualNetwork({ bandwidth: { bytesPerSecond: 50_000 } })
+    const [a, b, c] = (await createConnectedCluster(net, 3)) as Trio
+    a.crdt('set', OrSet).value.add(new Uint8Array(100_000))
+    await net.advance(5000)
+    net.addLatency(100, [a], [b, c])
+    const [late, other] = [b.crdt('set', OrSet), c.crdt('set', OrSet)]
+    await net.advance(250) // the peer has responded, but has not been asked for its state yet
+    if (fault === 'freezes') net.pause(a)
+    else net.crash(a)
+    for (const handle of [late, other, late])
+      await expect(net.settle(handle.ready(), 60_000)).rejects.toMatchObject({ code: 'ERR_UNAVAILABLE' })
+    if (fault === 'crashes') {
+      await net.settle(other.close())
+      await net.settle(c.crdt('set', OrSet).ready())
+    } else {
+      net.resume(a)
+      await net.until(() => b.member(a.name)?.status === 'alive', 120_000, 100)
+    }
+    await net.settle(late.ready(), 60_000)
+    expect(late.value.values()).toHaveLength(fault === 'crashes' ? 0 : 1)
   })
 
   it('rejects if the only peer cannot be reached, and resolves once it can', async () => {

@@ -1,11 +1,16 @@
 import { EventEmitter } from 'events'
 import { checkLeaveOptions, type LeaveOptions, type LeaveResult, type UnconfirmedState } from '../../node/leave.ts'
-import { checkSignalOption } from '../../node/option-types.ts'
+import { checkDelay, checkOptionTypes, checkSignalOption } from '../../node/option-types.ts'
 import { Iterators } from '../shared/iterators.ts'
 import { PendingOperations } from '../shared/pending-operations.ts'
 import { HearsayError } from '../../base/errors.ts'
 import type { Host } from '../../host/host.ts'
 import { safely } from '../../node/safely.ts'
+import { Escrow } from '../../protocols/state/crdt/escrow.ts'
+import type { BoundedCounter, EscrowResult, Stock } from '../../protocols/state/index.ts'
+import { PendingTakes } from './pending-takes.ts'
+
+const DEFAULT_TAKE_TIMEOUT_MS = 10_000
 
 /** Options for `node.crdt` and for the methods of a {@link ReplicatedValue}. */
 export interface CrdtOptions {
@@ -17,6 +22,14 @@ export interface CrdtOptions {
 export interface DurableCrdtOptions extends CrdtOptions {
   /** The folder for this value, which is created if necessary. Each value needs its own folder on each node. */
   readonly durable: string
+}
+
+/** Options for {@link ReplicatedValue.take}. */
+export interface TakeOptions {
+  /** How long to wait for the rights, in milliseconds. Default: 10,000. */
+  readonly timeoutMs?: number | undefined
+  /** Stops waiting when aborted. */
+  readonly signal?: AbortSignal | undefined
 }
 
 /** The events that a {@link ReplicatedValue} emits. */
@@ -65,6 +78,7 @@ export class ReplicatedValue<Api>
   readonly #pending: PendingOperations
   /** Not rejected on close, because closing saves the updates. */
   readonly #flushes: PendingOperations
+  readonly #takes: PendingTakes
   readonly #close = (): void => void this.close()
   #isClosed = false
   #handover: Promise<UnconfirmedState | undefined> | undefined
@@ -75,6 +89,7 @@ export class ReplicatedValue<Api>
     this.#owner = owner
     this.#pending = new PendingOperations(owner.host)
     this.#flushes = new PendingOperations(owner.host)
+    this.#takes = new PendingTakes(owner.host)
     this.name = name
     this.replica = replica
     this.value = owner.createValue(() => this.#assertOpen())
@@ -91,8 +106,9 @@ export class ReplicatedValue<Api>
    * Resolves when this node has joined the cluster and synced the value with a peer, or has found that no peer has it
    * open. After a rejection, the replica keeps trying, and `ready()` can be called again.
    *
-   * @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_UNAVAILABLE` if the peers' states cannot be merged; `ERR_TIMEOUT` if
-   *   the peers have not sent them after 60 seconds; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_UNAVAILABLE` if the peers' states cannot be merged; `ERR_UNAVAILABLE` if
+   *   the peers that had the value failed before they sent it; `ERR_TIMEOUT` if they have not sent it after 60 seconds;
+   *   `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * await likes.ready()
    */
@@ -116,6 +132,31 @@ export class ReplicatedValue<Api>
     const { signal } = checkSignalOption(options)
     this.#assertOpen()
     await this.#flushes.run(() => this.#owner.flush(), signal)
+  }
+
+  /**
+   * Spends units of a `Stock` or `BoundedCounter`. Unlike `value.take()`, it waits for the first sync and for rights that
+   * are in a reserve or on other nodes. If it rejects, nothing was spent.
+   *
+   * @param amount - A positive integer. Default: 1.
+   * @returns `{ granted: true }`, or a rejection whose `reason` is `'sold-out'` or `'stranded'`.
+   * @throws {HearsayError} `ERR_TIMEOUT` if the rights have not arrived within `timeoutMs`; `ERR_UNSUPPORTED` for a value of
+   *   another type; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const result = await node.crdt('tickets', Stock).take(2, { timeoutMs: 3000 })
+   * console.log(result.granted ? 'booked' : result.reason)
+   */
+  async take(
+    this: ReplicatedValue<Api> & { readonly value: Stock | BoundedCounter },
+    amount = 1,
+    options: TakeOptions = {},
+  ): Promise<EscrowResult> {
+    checkOptionTypes(options, { timeoutMs: ['number'], signal: ['object'] })
+    checkDelay('timeoutMs', options.timeoutMs)
+    const value: unknown = this.value
+    if (!(value instanceof Escrow))
+      throw new HearsayError('ERR_UNSUPPORTED', `take() needs a Stock or a BoundedCounter, which "${this.name}" is not`)
+    return await this.#takes.run(() => value.take(amount), options.timeoutMs ?? DEFAULT_TAKE_TIMEOUT_MS, options.signal)
   }
 
   /**
@@ -146,6 +187,7 @@ export class ReplicatedValue<Api>
       this.#signal?.removeEventListener('abort', this.#close)
       this.#iterators.end()
       this.#pending.rejectAll(this.#closedError())
+      this.#takes.retry() // they now throw ERR_CLOSED
       this.#handover = this.#owner.onClose(this, options)
     }
     const state = await this.#handover
@@ -165,6 +207,7 @@ export class ReplicatedValue<Api>
   /** @internal Notifies listeners and iterators of a change. */
   notify(): void {
     this.#iterators.push(this.value)
+    this.#takes.retry()
     if (this.listenerCount('change') > 0) safely(() => this.emit('change', this.value))
   }
 

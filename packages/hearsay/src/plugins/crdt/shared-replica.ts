@@ -1,8 +1,11 @@
 import { HearsayError } from '../../base/errors.ts'
 import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
+import { Escrow } from '../../protocols/state/crdt/escrow.ts'
 import type { Crdt, CrdtReplica, CrdtReplicator, CrdtState, HandoverFailure } from '../../protocols/state/index.ts'
+import type { Finding } from '../../transport/ports.ts'
 import { type CrdtOptions, ReplicatedValue } from './replicated-value.ts'
+import { StrandedMonitor } from './stranded-monitor.ts'
 import type { ValueFolder } from './value-folder.ts'
 import { unconfirmedState } from './value-reports.ts'
 
@@ -34,6 +37,8 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   readonly #flushing: (() => void)[] = []
   readonly #closed = deferred<HandoverFailure | undefined>()
   readonly #overdue = deferred<void>()
+  /** Defined for an escrow counter. */
+  readonly #stranded: StrandedMonitor | undefined
   #phase: 'open' | 'closing' | 'closed' = 'open'
   #cancelDeadline = (): void => {}
 
@@ -50,6 +55,8 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     this.type = type
     this.folder = folder
     this.#replica = replicator.open(name, type, folder && { state: folder.state, journal: folder })
+    const { value } = this.#replica
+    this.#stranded = value instanceof Escrow ? new StrandedMonitor(context, name, value) : undefined
     this.released = this.#closed.promise.then(() => folder?.close())
     this.result = this.#result()
   }
@@ -60,6 +67,14 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
 
   get isOpen(): boolean {
     return this.#phase === 'open'
+  }
+
+  get #isSynced(): boolean {
+    return this.#replicator.isSynced(this.#name)
+  }
+
+  get finding(): Finding | undefined {
+    return this.isOpen && this.#isSynced ? this.#stranded?.finding : undefined
   }
 
   openHandle(options: CrdtOptions): ReplicatedValue<Api> {
@@ -77,6 +92,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
 
   onChange(): void {
     for (const handle of this.#handles) handle.notify()
+    if (this.isOpen && this.#isSynced) this.#stranded?.schedule()
   }
 
   onPublished(): void {
@@ -84,6 +100,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   }
 
   onCaughtUp(error?: Error): void {
+    if (this.isOpen && error === undefined) this.#stranded?.schedule()
     for (const { resolve, reject } of this.#catchingUp.splice(0)) {
       if (error === undefined) resolve()
       else reject(error)
@@ -92,6 +109,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
 
   onClosed(failure: HandoverFailure | undefined): void {
     this.#phase = 'closed'
+    this.#stranded?.stop()
     this.#closed.resolve(failure)
     this.onPublished()
   }
@@ -110,9 +128,13 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
 
   #createValue(assertOpen: () => void): Api {
     const replica = this.#replica
-    const apply = (delta: S): void => {
+    const isSynced = (): boolean => this.#isSynced
+    const assertWritable = (): void => {
       assertOpen()
       if (this.folder?.failure !== undefined) throw this.folder.failure
+    }
+    const apply = (delta: S): void => {
+      assertWritable()
       this.#context.run(() => replica.update(delta))
     }
     return new this.type({
@@ -122,6 +144,10 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
       },
       clock: replica.clock,
       state: replica.state,
+      get isSynced() {
+        return isSynced()
+      },
+      assertWritable,
       apply,
       publish: () => replica.writerIds.hasDraft && this.#context.run(() => replica.publish()),
     })
@@ -159,6 +185,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
 
   #closeHandles(): void {
     if (this.isOpen) this.#phase = 'closing'
+    this.#stranded?.stop()
     for (const handle of [...this.#handles]) void handle.close()
   }
 
@@ -184,7 +211,8 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     const failure = await this.#closed.promise
     await Promise.race([this.released, this.#overdue.promise])
     this.#cancelDeadline()
-    return failure && unconfirmedState(this.#name, failure, this.folder?.isSaved ?? false)
+    const isOnDisk = this.folder?.isSaved ?? false
+    return failure && unconfirmedState(this.#name, failure, { isOnDisk, isEscrow: this.#stranded !== undefined })
   }
 }
 

@@ -47,6 +47,7 @@ describe('BoundedCounter', () => {
     exchange([a, b, c])
     const rejection = {
       granted: false,
+      reason: 'pending',
       available: 3,
       holders: [
         { replica: 'a', rights: 7 },

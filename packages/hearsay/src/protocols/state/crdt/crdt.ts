@@ -55,6 +55,13 @@ export interface ReplicaContext<S> {
   readonly writer: string
   readonly clock: HybridClock
   readonly state: S
+  /** False until the first sync has finished. Until then, the state may lack most of the value. */
+  readonly isSynced: boolean
+  /**
+   * Call this in an update method that may return without calling `apply`, so that it fails like any other update.
+   * @throws {HearsayError} `ERR_CLOSED`, or the error of a failed disk.
+   */
+  assertWritable(): void
   /**
    * Merges a local delta into the state and sends it to peers. Updates that hooks make are never refused.
    * @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_CLOSED`, before anything has changed.

@@ -45,8 +45,14 @@ export function completeTransfers(ledger: EscrowLedger, self: string, before: Ac
 /** Returns the units that `sender` has sent and that their recipients are not known to have accepted. */
 export function inTransit(ledger: EscrowLedger, sender: string): number {
   let sum = 0
-  for (const [to, transfer] of ledger.get(sender).sent) sum += unaccepted(transfer, ledger.get(to).received.get(sender))
+  for (const to of ledger.get(sender).sent.keys()) sum += inTransitTo(ledger, sender, to)
   return sum
+}
+
+/** Returns the part of {@link inTransit} that was sent to the replica `to`. */
+export function inTransitTo(ledger: EscrowLedger, sender: string, to: string): number {
+  const transfer = ledger.get(sender).sent.get(to)
+  return transfer === undefined ? 0 : unaccepted(transfer, ledger.get(to).received.get(sender))
 }
 
 /** Returns whether the sender may still have to read a receipt of `recipient`. */

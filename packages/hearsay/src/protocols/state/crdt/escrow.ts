@@ -5,6 +5,7 @@ import type { CrdtHooks, ReplicaContext } from './crdt.ts'
 import { type Account, NEW_ACCOUNT, nextVersion, plus, withEntry } from './escrow-account.ts'
 import { handOver, isEmpty, reclaimDelta, removalDelta, volunteer } from './escrow-departures.ts'
 import { EscrowLedger } from './escrow-ledger.ts'
+import { inheritableUnits, stoppedReplicas, strandedUnits } from './escrow-stranded.ts'
 import { acceptTransfers, completeTransfers, inTransit, send } from './escrow-transfers.ts'
 import { validateReplicaId } from './names.ts'
 import { reserved } from './stock-reserve.ts'
@@ -18,12 +19,20 @@ export interface RightsHolder {
 /** The result of `take` or `transfer`. */
 export type EscrowResult = { readonly granted: true } | EscrowRejection
 
-/** The result when this replica holds too few rights. A rejected `take` also requests rights from another replica. */
+/** The result when this replica cannot spend the amount now. Nothing was spent. */
 export interface EscrowRejection {
   readonly granted: false
+  /**
+   * Whether to retry, according to this replica's state:
+   * - `'pending'`: retry. The units are in a reserve or with other replicas, and have been requested, or this replica
+   *   has not finished its first sync.
+   * - `'sold-out'`: fewer units than the amount are left in the whole cluster.
+   * - `'stranded'`: enough units are left only if the `stranded` replicas return or are reclaimed.
+   */
+  readonly reason: 'pending' | 'sold-out' | 'stranded'
   /** The number of units that this replica can spend now. */
   readonly available: number
-  /** The other replicas known to hold rights, largest holder first. */
+  /** The other replicas known to hold rights, largest holder first. Empty if this replica holds all of them. */
   readonly holders: readonly RightsHolder[]
 }
 
@@ -35,6 +44,8 @@ interface Totals {
   readonly version: number
   readonly value: number
   readonly holders: readonly RightsHolder[]
+  /** The part of `value` that can be sold without `reclaim()`. */
+  readonly sellable: number
 }
 
 /**
@@ -52,7 +63,7 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   /** Holders that did not respond to a request. */
   readonly #unresponsive = new Set<string>()
   #requestedAtMs = Number.NEGATIVE_INFINITY
-  #cachedTotals: Totals = { version: -1, value: 0, holders: [] }
+  #cachedTotals: Totals = { version: -1, value: 0, holders: [], sellable: 0 }
 
   constructor(context: ReplicaContext<EscrowLedger>, owner: string) {
     this.context = context
@@ -74,15 +85,13 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * The replicas that seem to have stopped without completing a handover, each with the rights that it is known to hold.
-   * They may only be partitioned. `value` includes their rights, but no other replica can spend them; see {@link reclaim}.
+   * The replicas that seem to have stopped without completing a handover, and keep units from being sold. They may only be
+   * partitioned. `rights` counts a replica's own units, those on their way to it, and its share of any `Stock` reserve that
+   * is locked because too many witnesses have stopped. `value` includes these units; see {@link reclaim}.
    */
   get stranded(): RightsHolder[] {
     const { state, replica: self } = this.context
-    return [...state.accounts]
-      .filter(([replica]) => replica !== self && state.isSuspected(replica))
-      .filter(([replica, { isLeaving }]) => !isLeaving || !isEmpty(state, replica))
-      .map(([replica]) => ({ replica, rights: this.#unitsOf(replica) }))
+    return [...strandedUnits(state, self)].map(([replica, rights]) => ({ replica, rights }))
   }
 
   /**
@@ -94,31 +103,32 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
     const account = this.#account
     if (!Number.isSafeInteger(this.#rightsOf(this.context.replica) + validateAmount(this.#owner, amount)))
       throw new HearsayError('ERR_TOO_LARGE', `cannot add ${amount} units: a replica can hold at most 2^53 - 1`)
-    if (account.isLeaving) throw new HearsayError('ERR_CLOSED', 'this replica has closed or was reclaimed')
+    this.#assertWritable()
     this.#write({ ...account, balance: account.balance + amount })
   }
 
   /**
    * Spends `amount` units, or none if too few are available. In that case it requests more from its witnesses or from
-   * another replica; retry after the next change.
+   * another replica, and the result's `reason` says whether to retry. The handle's `take()` waits and retries for you.
    * @throws {OptionError} Unless `amount` is a positive integer.
+   * @throws {HearsayError} `ERR_CLOSED`
    */
   take(amount = 1): EscrowResult {
-    if (validateAmount(this.#owner, amount) > this.available) {
-      this.#requestRights(amount)
-      return this.#reject(amount)
-    }
+    this.#assertWritable()
+    if (validateAmount(this.#owner, amount) > this.available) return this.#reject(amount)
     const account = this.#account
     return this.#grant({ ...account, balance: account.balance - amount }, amount)
   }
 
   /**
    * Transfers the right to spend `amount` units to the replica with the id `to`. If that replica has closed, the units
-   * come back.
+   * come back. If too few units are available, it requests more, like {@link take}.
    * @throws {OptionError} If the id is invalid or `amount` is not a positive integer.
+   * @throws {HearsayError} `ERR_CLOSED`
    */
   transfer(to: string, amount: number): EscrowResult {
     const { state, replica } = this.context
+    this.#assertWritable()
     validateReplicaId(this.#owner, to)
     if (validateAmount(this.#owner, amount) > this.available) return this.#reject(amount)
     if (to === replica || state.get(to).isLeaving) return { granted: true }
@@ -126,27 +136,35 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   /**
-   * Takes over the rights of replicas that have stopped for good, and removes their accounts.
+   * Takes over the rights of replicas that have stopped for good, and removes their accounts. A call that names all of
+   * {@link stranded} also removes the accounts of the stopped replicas that hold no rights.
    *
    * **This is the only operation that can oversell.** Units are sold twice if one of the replicas is still running, if
    * it made sales that this replica has not received (also because this replica was restored from an old backup), or if
-   * two replicas reclaim the same rights concurrently. Call it on one node, as an operator's decision.
+   * two replicas reclaim the same rights concurrently. Call it on one node, as an operator's decision, when all nodes
+   * have been started and can reach each other.
    *
    * @param replicas - Replica ids, usually from {@link stranded}.
    * @returns The number of units that this replica has gained.
    * @throws {OptionError} Unless `replicas` is an array of the ids of other replicas.
+   * @throws {HearsayError} `ERR_CLOSED`
    * @example
+   * const tickets = node.crdt('tickets', Stock).value
    * const units = tickets.reclaim(tickets.stranded.map(({ replica }) => replica))
    */
   reclaim(replicas: readonly string[]): number {
     const { state, replica: self } = this.context
-    if (!Array.isArray(replicas)) throw new OptionError(this.#owner, 'replicas', replicas, 'an array of replica ids')
-    for (const replica of replicas) {
-      if (validateReplicaId(this.#owner, replica) === self || state.get(replica) === NEW_ACCOUNT)
-        throw new OptionError(this.#owner, 'replica', replica, 'the id of another replica; see `stranded`')
+    this.#assertWritable()
+    if (!Array.isArray(replicas)) throw this.#reclaimError('replicas', replicas, 'an array of replica ids')
+    for (const [i, replica] of replicas.entries()) {
+      if (typeof replica !== 'string' || replica === self || state.get(replica) === NEW_ACCOUNT)
+        throw this.#reclaimError(`replicas[${i}]`, replica, 'the id of another replica, as listed in `stranded`')
     }
+    // While a stranded replica may still be running, it may have sent units to one that seems to hold none.
+    const isComplete = this.stranded.every(({ replica }) => replicas.includes(replica))
+    const stopped = new Set([...replicas, ...(isComplete ? stoppedReplicas(state, self) : [])])
     const before = this.#unitsOf(self)
-    this.context.apply(reclaimDelta(state, replicas, self))
+    this.context.apply(reclaimDelta(state, [...stopped], self))
     this.#respond()
     return this.#unitsOf(self) - before
   }
@@ -206,8 +224,22 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
       .map((replica) => ({ replica, rights: this.#rightsOf(replica) }))
       .filter(({ replica, rights }) => rights > 0 && replica !== self && state.isActive(replica))
       .sort((a, b) => b.rights - a.rights)
-    this.#cachedTotals = { version: state.version, value, holders }
+    let sellable = value
+    for (const [replica, units] of strandedUnits(state, self)) sellable -= units - inheritableUnits(state, replica)
+    this.#cachedTotals = { version: state.version, value, holders, sellable }
     return this.#cachedTotals
+  }
+
+  #assertWritable(): void {
+    this.context.assertWritable()
+    if (this.#account.isLeaving)
+      throw new HearsayError('ERR_CLOSED', 'this replica has closed or was reclaimed: close the value and open it again')
+  }
+
+  #reclaimError(argument: string, value: unknown, expected: string): OptionError {
+    const actual = typeof value === 'string' ? `"${value}"` : `of type ${typeof value}`
+    const message = `the argument ${argument} of reclaim() is ${actual}, but must be ${expected}`
+    return new OptionError(this.#owner, argument, value, expected, message)
   }
 
   #rightsOf(replica: string): number {
@@ -225,10 +257,13 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   }
 
   #reject(amount: number): EscrowRejection {
+    this.#requestRights(amount)
     const account = this.#account
-    const { value, holders } = this.#totals
-    if (amount > account.demand && amount <= value && !account.isLeaving) this.#write({ ...account, demand: amount })
-    return { granted: false, available: this.available, holders }
+    const { value, holders, sellable } = this.#totals
+    if (amount > account.demand && amount <= value) this.#write({ ...account, demand: amount })
+    const isPending = amount <= sellable || !this.context.isSynced
+    const reason = isPending ? 'pending' : amount <= value ? 'stranded' : 'sold-out'
+    return { granted: false, reason, available: this.available, holders }
   }
 
   #write(changed: Account): void {
@@ -256,7 +291,7 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
     const { state, clock, replica: self } = this.context
     const account = this.#account
     const shortfall = amount - this.#rightsOf(self)
-    if (shortfall <= 0 || account.isLeaving) return
+    if (shortfall <= 0) return
     const [asked] = account.requests.keys()
     if (asked === undefined) this.#unresponsive.clear()
     else if (state.isActive(asked) && Math.abs(clock.wallMs - this.#requestedAtMs) < REQUEST_TIMEOUT_MS) return

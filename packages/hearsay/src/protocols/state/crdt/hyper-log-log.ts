@@ -45,6 +45,7 @@ export class HyperLogLog {
 
   /** Adds a value. @throws {PlainValueError} If it is not a plain value. */
   add(value: PlainValue): void {
+    this.#context.assertWritable()
     const [low, high] = HASH.hash64(encodeValue(value))
     const [register, rank] = [low % REGISTERS, rankOf(low, high)]
     if (rank <= this.#context.state.get(register)) return // no state change, so no delta

@@ -40,6 +40,7 @@ export class LwwMap {
 
   /** Deletes a key. Returns whether it existed. */
   delete(key: string): boolean {
+    this.#context.assertWritable()
     const exists = this.get(key) !== undefined
     if (exists) this.#write(key, undefined)
     return exists

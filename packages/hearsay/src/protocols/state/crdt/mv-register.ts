@@ -60,6 +60,7 @@ export class MvRegister {
    */
   resolve(compare: (a: PlainValue, b: PlainValue) => number = compareValues): void {
     if (typeof compare !== 'function') throw badOption('compare must be a function')
+    this.#context.assertWritable()
     const losers = [...this.#context.state.at(this.#path)].sort((a, b) => compare(a.value, b.value)).slice(0, -1)
     if (losers.length > 0) this.#context.apply(this.#context.state.removeDelta(dotsOfEntries(losers)))
   }

@@ -43,6 +43,7 @@ export class OrMap {
 
   /** Deletes a key and everything under it. Returns whether it existed. */
   delete(key: string): boolean {
+    this.#context.assertWritable()
     const exists = this.has(key)
     const { state } = this.#context
     if (exists) this.#context.apply(state.removeDelta(state.dotsUnder(this.#pathTo(key))))

@@ -43,6 +43,7 @@ export class OrSet {
 
   /** Removes an element. Returns whether it existed. */
   delete(element: PlainValue): boolean {
+    this.#context.assertWritable()
     const exists = this.has(element)
     const { state } = this.#context
     if (exists) this.#context.apply(state.removeDelta(state.dotsUnder([...this.#path, element])))

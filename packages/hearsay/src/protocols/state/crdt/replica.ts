@@ -41,6 +41,8 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
   readonly clock: HybridClock
   /** Includes updates that wait for a writer id, so it must not be sent or persisted: use {@link encode}. */
   readonly state: S
+  /** Always true: only a node's handles know of syncs and closing. */
+  readonly isSynced = true
   readonly writerIds: WriterIds<S>
   /** The CRDT object that the application reads and updates. */
   readonly value: Api
@@ -78,6 +80,8 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
   get isEmpty(): boolean {
     return this.#isEmpty
   }
+
+  assertWritable(): void {}
 
   apply(delta: S): void {
     this.#isEmpty &&= !new this.#type.State().merge(delta)

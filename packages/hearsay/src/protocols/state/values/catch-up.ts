@@ -5,7 +5,8 @@ import type { ValueSync } from './value-sync.ts'
 
 /**
  * Brings a replica up to date. One peer is enough if that peer has synced itself. Otherwise the replica needs the states
- * of all peers, so that two newcomers cannot make each other ready while an older node has the data.
+ * of all peers, so that two newcomers cannot make each other ready while an older node has the data. Once it has
+ * seen a synced peer, only a synced peer will do, so that a failure of that peer does not pass for an empty value.
  */
 export class CatchUp {
   readonly #value: ValueSync
@@ -23,11 +24,12 @@ export class CatchUp {
     this.#departures = value.peers.departures
   }
 
-  /** The reason why the replica cannot catch up, if the only states that it lacks cannot be merged. */
-  get problem(): ValueProblem | undefined {
+  /** The reason why the replica cannot catch up, if the only states that it lacks cannot be merged or have gone. */
+  get problem(): ValueProblem | 'source-lost' | undefined {
     const remaining = this.#remaining
     const isStuck = this.#search.isComplete && remaining.every(({ problem }) => problem !== undefined)
-    return isStuck ? remaining[0]?.problem : undefined
+    if (!isStuck || remaining.length > 0) return isStuck ? remaining[0]?.problem : undefined
+    return !this.#hasSynced && this.#value.lacksSyncedState && this.#syncedPeers.length === 0 ? 'source-lost' : undefined
   }
 
   /**
@@ -61,7 +63,12 @@ export class CatchUp {
     }
     if (!this.#search.isComplete) return false
     for (const peer of this.#remaining) value.pull(peer)
-    return this.#remaining.length === 0
+    if (value.lacksSyncedState) for (const peer of this.#syncedPeers) value.pull(peer)
+    return this.#remaining.length === 0 && !value.lacksSyncedState
+  }
+
+  get #syncedPeers(): ValuePeer[] {
+    return this.#value.peers.live.filter(({ isSynced, problem }) => isSynced && problem === undefined)
   }
 
   get #remaining(): ValuePeer[] {

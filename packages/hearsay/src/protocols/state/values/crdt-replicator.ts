@@ -90,6 +90,11 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
     return value.replica
   }
 
+  /** Returns whether a value is open and has finished its first sync. */
+  isSynced(name: string): boolean {
+    return this.#open.get(name)?.sync.isSynced ?? false
+  }
+
   /** Syncs an open value again. Emits `value-ready` when done, or `value-unavailable`. */
   catchUp(name: string): void {
     this.#open.get(name)?.catchUp()

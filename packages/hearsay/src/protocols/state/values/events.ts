@@ -13,6 +13,8 @@ export interface HandoverFailure {
   readonly reason: 'no-peer' | 'timeout'
   /** What the type's `unconfirmed` hook named, if anything. */
   readonly detail: string | undefined
+  /** Whether the state of a durable replica was confirmed, but only by in-memory peers. */
+  readonly isInMemoryOnly?: boolean
 }
 
 /** Emitted after a local or remote change to a value. */
@@ -37,8 +39,8 @@ interface ValueReadyEvent extends LayerEvent {
 interface ValueUnavailableEvent extends LayerEvent {
   readonly type: 'value-unavailable'
   readonly name: string
-  /** Undefined if the peers did not respond in time. */
-  readonly problem: ValueProblem | undefined
+  /** `'source-lost'` if the peers that had the state have gone without sending it, or undefined after a timeout. */
+  readonly problem: ValueProblem | 'source-lost' | undefined
 }
 
 /** Emitted when a peer's state cannot be merged, so the two replicas stay apart. */

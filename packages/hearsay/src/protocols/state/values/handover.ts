@@ -7,6 +7,8 @@ import { WriterIdRelease } from './writer-id-release.ts'
 /**
  * Hands the state of a closing replica to a peer. Only a confirmation of a request that was sent after the closing began
  * counts, and only from a peer that is not closing. Two replicas that close together can therefore not rely on each other.
+ * A durable replica needs the confirmation of a durable peer. If there is none, it hands over to an in-memory peer, and
+ * reports that.
  */
 export class Handover {
   readonly #value: ValueSync
@@ -29,10 +31,11 @@ export class Handover {
 
   /** What to report if the handover ends now, or undefined if it only waits for the sake of writer ids. */
   get failure(): HandoverFailure | undefined {
-    if (this.#isConfirmed && this.#unconfirmed() === undefined) return undefined
-    const hasPeer = this.#value.peers.live.some(({ canTakeOver, problem }) => canTakeOver && problem?.cause !== 'type')
-    const reason = hasPeer ? 'timeout' : 'no-peer'
-    return { reason, detail: this.#unconfirmed() }
+    const detail = this.#unconfirmed()
+    const peers = this.#value.peers.live.filter(({ canTakeOver, problem }) => canTakeOver && problem?.cause !== 'type')
+    if (!this.#isConfirmed || detail !== undefined) return { reason: peers.length > 0 ? 'timeout' : 'no-peer', detail }
+    if (!this.#needsDisk) return undefined
+    return { reason: peers.some(({ isDurable }) => isDurable) ? 'timeout' : 'no-peer', detail, isInMemoryOnly: true }
   }
 
   /** Whether all replicas have been found, and none of them can take over. */
@@ -50,7 +53,7 @@ export class Handover {
   }
 
   /**
-   * Sends the next requests. Returns whether the handover is complete.
+   * Sends the next requests. Returns whether the handover has ended; see {@link failure} for its outcome.
    * @param isPeriodic - Whether a timer caused the call, rather than a message.
    */
   step(isPeriodic: boolean, now: number): boolean {
@@ -65,19 +68,29 @@ export class Handover {
     }
     if (value.replica.writerIds.hasDraft) return false
     const isReleased = this.#release.step(successors, now)
-    if (this.#isConfirmed) {
+    const durable = this.#needsDisk ? successors.filter(({ isDurable }) => isDurable) : []
+    if (this.#isConfirmed && durable.length === 0) {
+      if (this.#needsDisk) this.#search.poll()
+      if (this.#needsDisk && !this.#search.isComplete) return false
       if (value.replica.writerIds.holdsIds) this.#search.poll()
       return isReleased
     }
-    if (successors.every(({ tries }) => tries > 0)) this.#search.poll()
-    if (successors.length > 0 && !successors.some((peer) => value.isExchanging(peer)))
-      value.push(leastTried(successors))
+    // an in-memory copy is better than none if the durable peers do not respond
+    const prefersDisk = durable.length > 0 && (this.#isConfirmed || durable.some(({ tries }) => tries <= 1))
+    const targets = prefersDisk ? durable : successors
+    if (targets.every(({ tries }) => tries > 0)) this.#search.poll()
+    if (targets.length > 0 && !targets.some((peer) => value.isExchanging(peer))) value.push(leastTried(targets))
     return false
   }
 
   get #isConfirmed(): boolean {
     const { replica, handedOver } = this.#value
     return !replica.writerIds.hasDraft && (replica.isEmpty || handedOver > this.#changedAt)
+  }
+
+  get #needsDisk(): boolean {
+    const { isDurable, replica, handedOverToDisk } = this.#value
+    return isDurable && !replica.isEmpty && handedOverToDisk <= this.#changedAt
   }
 
   get #successors(): ValuePeer[] {

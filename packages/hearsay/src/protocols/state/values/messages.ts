@@ -19,6 +19,8 @@ export interface ValueHeader {
   readonly isSynced: boolean
   /** False if the replica is closing or its disk has failed, so that it cannot take over another replica's state. */
   readonly canTakeOver: boolean
+  /** Whether the replica keeps its state on disk. */
+  readonly isDurable: boolean
   /** Whether the replica withholds updates that wait for a writer id. In a summary, this asks the receiver to lend one. */
   readonly hasDraft: boolean
 }

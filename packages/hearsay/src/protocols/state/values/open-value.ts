@@ -173,7 +173,8 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     }
     if (this.#stepTimer === undefined) this.sync.peers.trim()
     const peer = this.#schedule.nextRound() ?? this.#host.ports.members.sample(1)[0]
-    if (peer !== undefined && this.#catchUp === undefined) this.sync.compare(peer)
+    const isCatchingUp = this.#catchUp !== undefined && this.#catchUp.problem !== 'source-lost'
+    if (peer !== undefined && !isCatchingUp) this.sync.compare(peer)
     this.#scheduleAntiEntropy()
   }
 
@@ -205,7 +206,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     if (this.verification?.step()) this.verification = undefined
     const handover = this.#handover
     this.sync.needsConfirmations = handover !== undefined || this.verification !== undefined
-    if (handover?.step(isPeriodic, env.now())) return this.close(undefined)
+    if (handover?.step(isPeriodic, env.now())) return this.close(handover.failure)
     if (handover !== undefined && this.#isHopeless(handover)) return this.abort()
     const isSearching = this.#catchUp !== undefined || this.#idSearch !== undefined
     if (this.sync.needsConfirmations || isSearching || this.#predecessors.length > 0)

@@ -16,6 +16,7 @@ export class ValuePeer {
   replica = ''
   isSynced = false
   canTakeOver = false
+  isDurable = false
   hasDraft = false
   /** Whether the peer withheld a draft when this replica last synced with it. */
   isDraftMissing = false
@@ -87,11 +88,12 @@ export class ValuePeers {
   }
 
   /** Records the sender of a message. A new replica id invalidates all that was known about the peer. */
-  update(id: PeerId, { replica, isSynced, canTakeOver, hasDraft }: ValueHeader): ValuePeer {
+  update(id: PeerId, { replica, isSynced, canTakeOver, isDurable, hasDraft }: ValueHeader): ValuePeer {
     const known = this.#peers.get(id)
     const peer = known !== undefined && [replica, ''].includes(known.replica) ? known : new ValuePeer(id)
     if (peer.replica !== replica) peer.canTakeOver = true
     peer.replica = replica
+    peer.isDurable = isDurable
     peer.hasDraft = hasDraft
     // Messages of different traffic classes overtake each other, but each flag changes only once.
     peer.isSynced ||= isSynced

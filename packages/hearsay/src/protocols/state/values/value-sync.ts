@@ -58,6 +58,8 @@ export class ValueSync {
   needsConfirmations = false
   /** A peer that was able to take over has confirmed all that this replica had at this sequence number. */
   handedOver = 0
+  /** The same, counting only durable peers. */
+  handedOverToDisk = 0
   /** This replica has all that a synced peer had at this sequence number. */
   pulledFromSynced = 0
   /** The size of the last summary, in bytes. */
@@ -67,6 +69,8 @@ export class ValueSync {
   readonly #firstSequence: number
   #sequence: number
   #hash: number | undefined
+  #hasSeenSyncedPeer = false
+  #hasEqualedSyncedPeer = false
 
   constructor(setup: ValueSyncSetup) {
     this.#setup = setup
@@ -76,6 +80,16 @@ export class ValueSync {
     this.interest = sha256(encodeUtf8(`value ${setup.name}`))
     this.#firstSequence = randomUint48(() => setup.env.random())
     this.#sequence = this.#firstSequence
+  }
+
+  /** Whether the replica keeps its state on a disk that works. */
+  get isDurable(): boolean {
+    return this.#setup.journal?.hasFailed === false
+  }
+
+  /** Whether this replica has heard from a synced peer, but has never had the state of one. */
+  get lacksSyncedState(): boolean {
+    return !this.isSynced && this.#hasSeenSyncedPeer && !this.#hasEqualedSyncedPeer && this.pulledFromSynced === 0
   }
 
   /** Returns a number that is greater than those of all earlier requests, and less than those of all later ones. */
@@ -135,6 +149,7 @@ export class ValueSync {
     if (message.tag === VALUES_TAGS.notOpen) return this.peers.onNotOpen(from, this.#own(message.request))
     const peer = this.peers.update(from, message)
     if (message.kind !== this.replica.kind) return this.#onOtherKind(peer, message)
+    this.#hasSeenSyncedPeer ||= message.isSynced
     const problem = problemOf(() => {
       if (message.tag === VALUES_TAGS.digest) this.#onDigest(peer, message)
       else if (message.tag === VALUES_TAGS.status) this.#onStatus(peer, message)
@@ -159,6 +174,7 @@ export class ValueSync {
       replica: replica.replica,
       isSynced,
       canTakeOver,
+      isDurable: this.isDurable,
       hasDraft: replica.writerIds.hasDraft,
     }
   }
@@ -201,6 +217,7 @@ export class ValueSync {
   #onDigest(peer: ValuePeer, digest: ValueDigest): void {
     const { hash, request, isQuery, isReply } = digest
     if (hash === this.#summaryHash) {
+      this.#hasEqualedSyncedPeer ||= digest.isSynced
       peer.problem = undefined
       peer.awaitsDraft = this.replica.writerIds.hasDraft
       this.#confirm(peer.id, request, true)
@@ -230,6 +247,7 @@ export class ValueSync {
     if (sequence === 0 || !hasMerged) return
     peer.confirmed = Math.max(peer.confirmed, sequence)
     if (canTakeOver) this.handedOver = Math.max(this.handedOver, sequence)
+    if (canTakeOver && peer.isDurable) this.handedOverToDisk = Math.max(this.handedOverToDisk, sequence)
     if (isEqual) this.#onPulled(peer, sequence, isSynced)
     peer.endExchange()
   }
