@@ -82,7 +82,16 @@ export function compareSettled(
 function registerIn(state: DotStore): MvRegister {
   const clock = new HybridClock(() => 0, { node: 0 })
   const apply = (delta: DotStore): boolean => state.merge(delta)
-  return new MvRegister({ replica: 'reader', writer: 'reader', clock, state, isSynced: true, apply, assertWritable() {}, publish() {} })
+  return new MvRegister({
+    replica: 'reader',
+    writer: 'reader',
+    clock,
+    state,
+    isSynced: true,
+    apply,
+    assertWritable() {},
+    publish() {},
+  })
 }
 
 function contextOf(counts: Counts): CausalContext {

@@ -129,7 +129,12 @@ export type {
   WriteAckOptions,
 } from './plugins/store/store-api.ts'
 export type { StoreSession } from './plugins/store/store-session.ts'
-export type { CrdtOptions, ReplicatedValue, ReplicatedValueEvents, TakeOptions } from './plugins/crdt/replicated-value.ts'
+export type {
+  CrdtOptions,
+  ReplicatedValue,
+  ReplicatedValueEvents,
+  TakeOptions,
+} from './plugins/crdt/replicated-value.ts'
 export {
   BoundedCounter,
   type ReplicaContext,

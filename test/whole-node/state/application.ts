@@ -11,6 +11,7 @@ import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index
 import type { Fetch, History, Payload, Process, StateView } from '../history.ts'
 import { pick, type Plan, randomStream, SECOND } from '../plan.ts'
 import { CRDTS, openCrdt } from './crdts.ts'
+import { isHealthy } from './checkers.ts'
 import { type Contents, DURABLE, type Reading } from './ledger.ts'
 import type { Operation, Replica } from './replica.ts'
 import { openStore } from './stores.ts'
@@ -79,8 +80,14 @@ export class StateApplication {
     this.#gauge?.set(this.#process.load)
     this.#history.ledger.start(this.#process)
     this.#track('ready', async () => {
-      await Promise.all([...this.#replicas, ...this.#escrows].map((replica) => replica.ready()))
-      this.#process.isSynced = true
+      const startedAt = this.#net.now
+      try {
+        await Promise.all([...this.#replicas, ...this.#escrows].map((replica) => replica.ready()))
+        this.#process.isSynced = true
+      } catch (error) {
+        const hasLostSource = (error as Error).message.includes('went away before it synced')
+        if (!hasLostSource || isHealthy(this.#history, startedAt, this.#net.now)) throw error
+      }
     })
   }
 

@@ -106,7 +106,8 @@ function* returnedValues(history: History): Iterable<string> {
   }
 }
 
-function isHealthy(history: History, from: number, to: number): boolean {
+/** Returns whether all faults between two times were graceful. */
+export function isHealthy(history: History, from: number, to: number): boolean {
   const rounds = history.rounds.slice(
     history.rounds.indexOf(history.roundAt(from)),
     history.rounds.indexOf(history.roundAt(to)) + 1,

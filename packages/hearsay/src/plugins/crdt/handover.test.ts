@@ -173,21 +173,25 @@ describe('the handover of a CRDT', () => {
     expect(inMemory.value.value).toBe(7)
   })
 
-  it.each(['slow', 'frozen'])('waits for a %s durable peer, although an in-memory peer has confirmed', async (fault) => {
-    const net = virtualNetwork()
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as Trio
-    a.on('warning', () => {})
-    b.crdt('likes', GCounter)
-    const own = await net.settle(a.crdt('likes', GCounter, { durable: 'likes' }))
-    const other = await net.settle(c.crdt('likes', GCounter, { durable: 'likes' }))
-    await net.advance(5000)
-    if (fault === 'slow') net.addLatency(150, [c], [a, b])
-    else net.pause(c)
-    own.value.add(7)
-    const { unconfirmed } = await net.settle(own.close({ timeoutMs: 3000 }))
-    if (fault === 'slow') expect([unconfirmed, other.value.value]).toEqual([[], 7])
-    else expect(unconfirmed).toMatchObject([{ reason: 'timeout', message: expect.stringContaining('no durable peer') }])
-  })
+  it.each(['slow', 'frozen'])(
+    'waits for a %s durable peer, although an in-memory peer has confirmed',
+    async (fault) => {
+      const net = virtualNetwork()
+      const [a, b, c] = (await createConnectedCluster(net, 3)) as Trio
+      a.on('warning', () => {})
+      b.crdt('likes', GCounter)
+      const own = await net.settle(a.crdt('likes', GCounter, { durable: 'likes' }))
+      const other = await net.settle(c.crdt('likes', GCounter, { durable: 'likes' }))
+      await net.advance(5000)
+      if (fault === 'slow') net.addLatency(150, [c], [a, b])
+      else net.pause(c)
+      own.value.add(7)
+      const { unconfirmed } = await net.settle(own.close({ timeoutMs: 3000 }))
+      if (fault === 'slow') expect([unconfirmed, other.value.value]).toEqual([[], 7])
+      else
+        expect(unconfirmed).toMatchObject([{ reason: 'timeout', message: expect.stringContaining('no durable peer') }])
+    },
+  )
 
   it('finds a peer in a cluster that is too large to ask every member', async () => {
     const net = virtualNetwork()
@@ -230,7 +234,7 @@ describe('ready()', () => {
     await net.advance(5000)
     net.addLatency(100, [a], [b, c])
     const [late, other] = [b.crdt('set', OrSet), c.crdt('set', OrSet)]
-    await net.advance(250) // the peer has responded, but has not been asked for its state yet
+    await net.advance(fault === 'freezes' ? 50 : 250) // what a frozen node has already sent would still arrive
     if (fault === 'freezes') net.pause(a)
     else net.crash(a)
     for (const handle of [late, other, late])

@@ -46,7 +46,10 @@ export function clockSkewWarning(name: string, aheadMs: number): NodeWarning {
 export function unavailableError(name: string, problem: ValueProblem | 'source-lost' | undefined): HearsayError {
   if (problem === 'source-lost') {
     const advice = 'call ready() again when one is back, or close and reopen the value to continue without their state'
-    return new HearsayError('ERR_UNAVAILABLE', `the peers that had value "${name}" went away before it synced: ${advice}`)
+    return new HearsayError(
+      'ERR_UNAVAILABLE',
+      `the peers that had value "${name}" went away before it synced: ${advice}`,
+    )
   }
   if (problem === undefined)
     return new HearsayError('ERR_TIMEOUT', `value "${name}" has not synced in 60 s: check the connections to its peers`)

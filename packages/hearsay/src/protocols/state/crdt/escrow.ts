@@ -233,7 +233,10 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   #assertWritable(): void {
     this.context.assertWritable()
     if (this.#account.isLeaving)
-      throw new HearsayError('ERR_CLOSED', 'this replica has closed or was reclaimed: close the value and open it again')
+      throw new HearsayError(
+        'ERR_CLOSED',
+        'this replica has closed or was reclaimed: close the value and open it again',
+      )
   }
 
   #reclaimError(argument: string, value: unknown, expected: string): OptionError {

@@ -29,7 +29,9 @@ export class CatchUp {
     const remaining = this.#remaining
     const isStuck = this.#search.isComplete && remaining.every(({ problem }) => problem !== undefined)
     if (!isStuck || remaining.length > 0) return isStuck ? remaining[0]?.problem : undefined
-    return !this.#hasSynced && this.#value.lacksSyncedState && this.#syncedPeers.length === 0 ? 'source-lost' : undefined
+    return !this.#hasSynced && this.#value.lacksSyncedState && this.#syncedPeers.length === 0
+      ? 'source-lost'
+      : undefined
   }
 
   /**

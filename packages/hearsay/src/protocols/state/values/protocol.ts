@@ -3,7 +3,15 @@ import type { Protocol } from '../../../core/protocol.ts'
 import type { CrdtReplicatorEvent } from './events.ts'
 import { type CrdtReplicatorMessage, VALUES_TAGS } from './messages.ts'
 
-const HEADER = { name: TEXT, kind: TEXT, replica: TEXT, isSynced: FLAG, canTakeOver: FLAG, isDurable: FLAG, hasDraft: FLAG }
+const HEADER = {
+  name: TEXT,
+  kind: TEXT,
+  replica: TEXT,
+  isSynced: FLAG,
+  canTakeOver: FLAG,
+  isDurable: FLAG,
+  hasDraft: FLAG,
+}
 
 /** The wire protocol of `CrdtReplicator`. */
 export const VALUES_PROTOCOL: Protocol<CrdtReplicatorMessage, CrdtReplicatorEvent> = {
