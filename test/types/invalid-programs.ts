@@ -43,6 +43,7 @@ export const INVALID_LINES: readonly string[] = [
   "await (await node.store('inventory')).set('apples', { stock: 3 })",
   "(await node.store('inventory')).get('apples').text",
   "node.crdt('stock', BoundedCounter).value.take('2')",
+  "node.crdt('likes', GCounter).take(2)",
   "node.crdt('stock', BoundedCounter).value = 5",
 ]
 
@@ -62,6 +63,7 @@ export const VALID_LINES: readonly string[] = [
   "await (await createNode({ plugins: [rumor()] })).rumor.publish('a')",
   'const disposable: AsyncDisposable = node',
   "node.crdt('stock', BoundedCounter).value.take(2)",
+  "node.crdt('stock', BoundedCounter).take(2, { timeoutMs: 1000 })",
   "await (await node.store('inventory', { conflicts: { 'carts/': 'all' } })).set('apples', '3', { ttlMs: 1000 })",
   "(await node.store('inventory')).get('apples')?.text.toUpperCase()",
 ]

@@ -15,7 +15,7 @@ function update<S extends CrdtState<S>, Api>(
     for (let i = 0; i < 2; i++) run(value, replica)
     return () => run(value, replica)
   }
-  return [`${type.kind}: ${run}`, prepare]
+  return [`${type.kind}: ${run.toString()}`, prepare]
 }
 
 describe('an update of a closed value', () => {

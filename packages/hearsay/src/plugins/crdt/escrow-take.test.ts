@@ -90,8 +90,8 @@ describe('take()', () => {
 
   it('is refused for other types', async () => {
     const node = await virtualNetwork().createNode()
-    // @ts-expect-error a GCounter has no rights
-    await expect(node.crdt('likes', GCounter).take()).rejects.toMatchObject({ code: 'ERR_UNSUPPORTED' })
+    const likes = node.crdt('likes', GCounter) as unknown as Shop
+    await expect(likes.take()).rejects.toMatchObject({ code: 'ERR_UNSUPPORTED' })
   })
 })
 

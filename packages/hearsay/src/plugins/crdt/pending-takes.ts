@@ -54,11 +54,13 @@ export class PendingTakes {
   retry(): void {
     if (this.#isRetryQueued || this.#attempts.size === 0) return
     this.#isRetryQueued = true
-    void Promise.resolve().then(() => {
-      this.#isRetryQueued = false
-      for (const attempt of this.#attempts) attempt()
-      this.#updateTimer()
-    })
+    void Promise.resolve().then(() => this.#attemptAll())
+  }
+
+  #attemptAll(): void {
+    this.#isRetryQueued = false
+    for (const attempt of this.#attempts) attempt()
+    this.#updateTimer()
   }
 
   #updateTimer(): void {
