@@ -43,7 +43,7 @@ export const INVALID_LINES: readonly string[] = [
   "await (await node.store('inventory')).set('apples', { stock: 3 })",
   "(await node.store('inventory')).get('apples').text",
   "node.crdt('stock', BoundedCounter).value.take('2')",
-  "node.crdt('likes', GCounter).take(2)",
+  "node.crdt('prices', LwwMap).take(2)",
   "node.crdt('stock', BoundedCounter).value = 5",
 ]
 
