@@ -43,7 +43,7 @@ export const INVALID_LINES: readonly string[] = [
   "await (await node.store('inventory')).set('apples', { stock: 3 })",
   "(await node.store('inventory')).get('apples').text",
   "node.crdt('stock', BoundedCounter).value.take('2')",
-  "node.crdt('prices', LwwMap).take(2)",
+  "node.crdt('likes', GCounter).take(2)",
   "node.crdt('stock', BoundedCounter).value = 5",
 ]
 
@@ -70,12 +70,12 @@ export const VALID_LINES: readonly string[] = [
 
 /** The code that precedes the statements. */
 export const PRELUDE: readonly string[] = [
-  "import { BoundedCounter, createNode, HearsayError, type HearsayErrorCode } from 'hearsay'",
+  "import { BoundedCounter, createNode, GCounter, HearsayError, type HearsayErrorCode } from 'hearsay'",
   "import { rumor } from 'hearsay/plugins'",
   "import { virtualNetwork } from 'hearsay/testing'",
   'const node = await createNode()',
   'const net = virtualNetwork()',
-  'void [BoundedCounter, HearsayError, net, rumor]',
+  'void [BoundedCounter, GCounter, HearsayError, net, rumor]',
 ]
 
 /** Returns a module with each statement in its own block. */
