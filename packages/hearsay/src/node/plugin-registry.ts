@@ -1,6 +1,7 @@
 import { badOption, errorMessage, HearsayError, type NodeWarning } from '../base/errors.ts'
 import type { Host } from '../host/host.ts'
 import type { Finding } from '../transport/ports.ts'
+import { forkSignal } from './fork-signal.ts'
 import { DEFAULT_LEAVE_TIMEOUT_MS, type Drain, type LeaveOptions, type UnconfirmedState } from './leave.ts'
 import type { AnyPlugin, PluginContext, PluginEvent } from './plugin.ts'
 
@@ -100,8 +101,7 @@ export class PluginRegistry {
     )
     const run = async (hook: Hook): Promise<void> => {
       try {
-        // Each hook gets its own signal, because Node.js warns about more than 10 listeners on one.
-        const work = Promise.resolve(hook.action({ ...drain, signal: AbortSignal.any([signal]) }))
+        const work = Promise.resolve(hook.action({ ...drain, signal: forkSignal(signal) }))
         await Promise.race([work, aborted])
         await withTimeout(host, work, REPORT_TIMEOUT_MS)
       } catch (error) {

@@ -1,5 +1,6 @@
 import { badOption } from '../../base/errors.ts'
 import { decodeUtf8 } from '../../base/utf8.ts'
+import { forkSignal } from '../../node/fork-signal.ts'
 import type { Drain } from '../../node/leave.ts'
 import { rpc, type RpcApi } from '../rpc/index.ts'
 import { type Context, warnOfCallback } from '../shared/context.ts'
@@ -140,7 +141,7 @@ export class Handover {
   /** Sends a request, and confirms the payloads in its response. A member that is leaving refuses it. */
   async #ask(member: string, method: string, request: readonly string[], signal: AbortSignal): Promise<string[]> {
     // Each request gets its own signal, because Node.js warns about more than 10 listeners on one.
-    const options = { signal: AbortSignal.any([signal]), timeoutMs: NO_TIMEOUT_MS }
+    const options = { signal: forkSignal(signal), timeoutMs: NO_TIMEOUT_MS }
     const response = await this.#rpc.request(member, method, request.join(' '), options).then(words, (): string[] => [])
     for (const id of response) this.#unconfirmed.delete(id)
     return response

@@ -1,5 +1,6 @@
 import { badOption, HearsayError } from '../../base/errors.ts'
 import type { PeerId } from '../../core/env.ts'
+import { forkSignal } from '../../node/fork-signal.ts'
 import type { Drain } from '../../node/leave.ts'
 import { checkOptionTypes } from '../../node/option-types.ts'
 import type { PluginContext } from '../../node/plugin.ts'
@@ -108,7 +109,7 @@ export class CrdtRegistry {
   async drain({ signal, report }: Drain): Promise<void> {
     this.#isDraining = true
     const drain = async (shared: UntypedSharedReplica): Promise<void> => {
-      shared.drain(AbortSignal.any([signal])) // Node.js warns about more than 10 listeners on one signal
+      shared.drain(forkSignal(signal))
       const state = await shared.result
       if (state !== undefined) report(state)
     }

@@ -291,10 +291,12 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
     if (store.isClosed) return store.released.then(() => ({ unconfirmed: [] })) // the node has closed
     store.closeHandle()
     const timeout = new AbortController()
-    const cancelTimeout = context.host.schedule(timeoutMs, () => timeout.abort())
-    const unconfirmed = await store.handOver(
-      AbortSignal.any(signal === undefined ? [timeout.signal] : [timeout.signal, signal]),
-    )
+    const stop = (): void => timeout.abort()
+    const cancelTimeout = context.host.schedule(timeoutMs, stop)
+    if (signal?.aborted === true) stop()
+    signal?.addEventListener('abort', stop)
+    const unconfirmed = await store.handOver(timeout.signal)
+    signal?.removeEventListener('abort', stop)
     cancelTimeout()
     for (const { message, isOnDisk } of unconfirmed)
       if (!isOnDisk) context.warn({ code: 'ERR_UNCONFIRMED', message, peer: `store ${this.name}` })

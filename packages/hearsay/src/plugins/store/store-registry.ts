@@ -1,5 +1,6 @@
 import { HearsayError } from '../../base/errors.ts'
 import type { ClosableStorage } from '../../host/host.ts'
+import { forkSignal } from '../../node/fork-signal.ts'
 import type { Drain } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { STORE_PROTOCOL, StoreMultiplexer } from '../../protocols/state/index.ts'
@@ -128,8 +129,7 @@ export class StoreRegistry {
   async #drain({ signal, report }: Drain): Promise<void> {
     this.#isLeaving = true
     const stores = [...this.#stores.values()]
-    // Each store gets its own signal, because more than ten listeners on one cause a warning.
-    const results = await Promise.all(stores.map((store) => store.handOver(AbortSignal.any([signal]))))
+    const results = await Promise.all(stores.map((store) => store.handOver(forkSignal(signal))))
     for (const state of results.flat()) report(state)
   }
 
