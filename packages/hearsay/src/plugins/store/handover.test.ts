@@ -174,6 +174,16 @@ describe('ReplicatedStore.ready', () => {
     expect(await net.settle(size)).toBe(40)
   })
 
+  it('resolves in every region if all replicas are incomplete', async () => {
+    const net = virtualNetwork()
+    const [, first] = await interruptSync(net)
+    await expect(net.settle(first.store.ready())).rejects.toThrow('lacks records')
+    const options = { join: first.node.address, region: 'us' }
+    const nodes = await Promise.all([1, 2, 3].map((i) => net.createNode({ ...options, name: `us${i}` })))
+    await net.settle(Promise.all(nodes.map(async (node) => (await node.store('s')).ready())))
+    expect(nodes.map((node) => node.stores()[0]?.size)).toEqual(nodes.map(() => first.store.size))
+  })
+
   it('rejects once if that source stays away, and all its copies are reported until it returns', async () => {
     const net = virtualNetwork()
     const [source, first] = await interruptSync(net)

@@ -36,13 +36,11 @@ const MERGE_RECORDS = 256
 export type OnCompared = (difference: ReplicaDifference | undefined) => void
 
 /** The outcome of merging received records. */
-export interface Merged {
+export interface Merged extends Pick<ReplicaDifference, 'isComplete' | 'hasExpiredEarly'> {
   /** The records that were valid. */
   readonly received: readonly EncodedRecord[]
   /** The records that changed this replica. */
   readonly changed: readonly EncodedRecord[]
-  /** False if a record was rejected. */
-  readonly isComplete: boolean
 }
 
 /** The dependencies of a {@link StoreAntiEntropy}. */
@@ -121,11 +119,11 @@ export class StoreAntiEntropy {
 
   /**
    * Returns whether a peer may have records from before `time` that this replica lacks: no comparison that started since
-   * then is complete, one has been fetching records for several seconds, or a peer's records were rejected.
+   * then is complete, one has been fetching records for several seconds, or records were rejected recently.
    */
   mayLag(time: number): boolean {
     const { sampler, regions } = this.#host
-    if (this.#retryAt.size > 0) return true
+    if ([...this.#retryAt.values()].some((retryAt) => this.#env.now() < retryAt + 3 * REJECTION_BACKOFF_MS)) return true
     if (this.#completeAsOf < time && sampler.neighbors.length + regions.remotePeers.length > 0) return true
     return [...this.#running.values()].some(
       ({ exchange, startedAt }) => exchange.result.missingLocally > 0 && this.#env.now() - startedAt > BACKLOG_MS,
@@ -242,8 +240,9 @@ export class StoreAntiEntropy {
     })
     for (let start = 0; start < records.length; start += MERGE_RECORDS) {
       const part = records.slice(start, start + MERGE_RECORDS)
-      const { received, changed, isComplete } = this.#host.merge(exchange.options.peer, part)
+      const { received, changed, isComplete, hasExpiredEarly } = this.#host.merge(exchange.options.peer, part)
       exchange.isComplete &&= isComplete
+      exchange.hasExpiredEarly ||= hasExpiredEarly
       for (const record of received) exchange.onRecord(record)
       this.#count(0, changed)
     }
@@ -279,8 +278,8 @@ export class StoreAntiEntropy {
     } else this.#retryAt.set(result.peer, this.#env.now() + REJECTION_BACKOFF_MS)
     records.write([], () => {
       if (!this.#isRunning(running)) return
-      const { keys: _keys, isComplete: _isComplete, ...comparison } = result
-      const { peer, startedAtMs, missingLocally, missingRemotely } = comparison
+      const { peer, startedAtMs, missingLocally, missingRemotely } = result
+      const comparison = { peer, startedAtMs, missingLocally, missingRemotely }
       const sinceMs = this.#divergences.get(peer)?.sinceMs ?? startedAtMs
       if (missingLocally + missingRemotely === 0) this.#divergences.delete(peer)
       else this.#divergences.set(peer, { ...comparison, sinceMs })

@@ -31,6 +31,8 @@ export interface Divergence extends StoreComparison {
 export interface ReplicaDifference extends StoreComparison {
   /** False if this node has rejected one of the peer's records. */
   readonly isComplete: boolean
+  /** Whether a value that is live on the peer expired here long ago, which shows that one of the clocks is wrong. */
+  readonly hasExpiredEarly: boolean
   /** The keys that differed, sorted, if they were requested. At most 10,000 are listed. */
   readonly keys: readonly KeyDifference[]
 }

@@ -47,6 +47,7 @@ export class Exchange {
   peerRecords = 0
   /** False if a record was rejected. */
   isComplete = true
+  hasExpiredEarly = false
   readonly #records: RecordTable
   /** Undefined until the fingerprints of all keys have been compared, and if they were equal. */
   #queue: RangeQueue | undefined
@@ -69,13 +70,14 @@ export class Exchange {
   get result(): ReplicaDifference {
     const { peer, startedAtMs } = this.options
     const keys = [...this.#keys.values()].sort((a, b) => (a.key < b.key ? -1 : 1))
-    const { isComplete } = this
+    const { isComplete, hasExpiredEarly } = this
     return {
       peer,
       startedAtMs,
       missingLocally: this.#missingLocally,
       missingRemotely: this.#missingRemotely,
       isComplete,
+      hasExpiredEarly,
       keys,
     }
   }

@@ -496,17 +496,17 @@ export class StoreReplica implements Layer<StoreMessage> {
     if (obsolete.length > 0)
       this.#bandwidth.send(from, { tag: STORE_TAGS.obsolete, keys: obsolete.map(({ key, id }) => ({ key, id })) })
     this.#commit(changes)
-    // A value that expired long ago here but not on the peer shows a wrong clock. The peer must not count it as stored.
-    const isComplete = rejected.length === 0 && firstExpiryMs >= limits.nowMs - this.options.maxClockSkewMs
-    return { received, changed: recordsOf(changes), isComplete }
+    const hasExpiredEarly = firstExpiryMs < limits.nowMs - this.options.maxClockSkewMs
+    return { received, changed: recordsOf(changes), isComplete: rejected.length === 0, hasExpiredEarly }
   }
 
   #onPush(from: PeerId, { requestId, forwarding, records }: RecordPush): void {
-    const { changed, isComplete } = this.#merge(from, records)
+    const { changed, isComplete, hasExpiredEarly } = this.#merge(from, records)
+    const isStored = isComplete && !hasExpiredEarly
     this.#pusher.forward(changed, forwarding)
     if (requestId === 0) return
     this.#records.whenFlushed(() => {
-      this.#bandwidth.send(from, { tag: STORE_TAGS.pushAck, requestId, isStored: isComplete && !this.#isLeaving })
+      this.#bandwidth.send(from, { tag: STORE_TAGS.pushAck, requestId, isStored: isStored && !this.#isLeaving })
     })
   }
 
@@ -514,7 +514,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     const respond = (isComplete: boolean): void =>
       void this.#bandwidth.send(from, { tag: STORE_TAGS.pulled, requestId, isStored: isComplete && !this.#isLeaving })
     if (this.#isLeaving || !this.isLoaded) respond(false)
-    else this.compareWith(from, (difference) => respond(difference?.isComplete === true))
+    else this.compareWith(from, (difference) => respond(difference?.isComplete === true && !difference.hasExpiredEarly))
   }
 
   #onObsolete({ keys }: ObsoleteNotice): void {

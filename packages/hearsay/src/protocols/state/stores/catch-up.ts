@@ -51,7 +51,8 @@ export class CatchUp {
     const [nearest] = sources
     if (nearest !== undefined) {
       // Of a region that starts up, one node fetches from another region, and the rest from that node.
-      if (peers.isNearby(nearest) || peers.isFirstInRegion) this.#sync(this.#pick(sources), true)
+      const waitsForNeighbor = !peers.isNearby(nearest) && !peers.isFirstInRegion(remaining)
+      if (!waitsForNeighbor) this.#sync(this.#pick(sources), true)
       return
     }
     if (!this.#host.isSearchOver()) return

@@ -84,9 +84,9 @@ export class StorePeers implements PeerSampler, RemoteRegions {
     return this.#current.isCoordinator && !this.#local.isCatchingUp()
   }
 
-  /** Whether no peer in this region precedes this node in the order that all nodes agree on. */
-  get isFirstInRegion(): boolean {
-    return this.live.every((peer) => !this.isNearby(peer) || this.#rankOf(peer) > this.#local.instance)
+  /** Returns whether none of some peers is in this region and precedes this node, in an order that all nodes share. */
+  isFirstInRegion(peers: readonly StorePeer[]): boolean {
+    return peers.every((peer) => !this.isNearby(peer) || this.#rankOf(peer) > this.#local.instance)
   }
 
   /** Picks peers to compare with: in this region, often in this zone, and not still catching up. */
