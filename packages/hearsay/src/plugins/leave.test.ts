@@ -52,6 +52,16 @@ describe('leave() with topics', () => {
     expect([summary(await net.settle(leaving)), received]).toEqual([[], [1_500_000]])
   })
 
+  it('waits for a member that joins just after the last confirmation', async () => {
+    const net = virtualNetwork({ latency: 0.2 }) // both happen before the next promise callback
+    const [a, b] = await cluster(net)
+    b.topic('t').on('message', () => {})
+    await net.settle(a.topic('t').publish('1'))
+    await net.advance(2000)
+    await net.createNode({ name: 'newcomer', join: 'b' })
+    expect(summary(await net.settle(a.leave()))).toEqual([])
+  })
+
   it('reports what it published while it was cut off, and not what was confirmed before', async () => {
     const net = virtualNetwork()
     const [a, b, c] = await cluster(net)

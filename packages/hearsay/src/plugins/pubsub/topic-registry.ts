@@ -228,7 +228,9 @@ export class TopicRegistry implements TopicHost {
     if (!publisher.hasPublished) return
     await this.#until(() => this.#state.isReady, signal)
     this.#context.run(() => publisher.leave())
-    await this.#until(() => publisher.isConfirmed, signal)
+    // a member can join between the last confirmation and the end of the `await`
+    do await this.#until(() => publisher.isConfirmed, signal)
+    while (!publisher.isConfirmed && !signal.aborted && !this.isClosed)
     const { isolation } = this.#state
     const problems = new Map<string, string>()
     for (const [topic, names] of this.#membersBehind()) {
