@@ -106,7 +106,9 @@ function* wrongMemberEvents({ processes }: History): Iterable<string> {
 
 function problemOf({ type, member }: MemberEvent, previous: MemberEvent | undefined): string | undefined {
   if (!NEXT_EVENTS[previous?.type ?? 'reap'].includes(type)) return `after ${previous?.type ?? 'no event'}`
-  if (previous === undefined || previous.member.instance !== member.instance) return undefined
+  // A node remembers nothing of a member that it has reaped, so it cannot recognize outdated gossip about it.
+  if (previous === undefined || previous.type === 'reap' || previous.member.instance !== member.instance)
+    return undefined
   const change = Number(member.tags['version']) - Number(previous.member.tags['version'])
   if (change < 0) return 'with older tags than before'
   return type === 'update' && change === 0 ? 'without a change' : undefined
