@@ -5,9 +5,7 @@ import type { SharedPayload } from './shared-payload.ts'
 
 export type {
   FetchOptions,
-  PayloadOffer,
   PayloadOfferHandler,
-  PayloadProgress,
   PayloadStats,
   ShareOptions,
 } from './payload-api.ts'

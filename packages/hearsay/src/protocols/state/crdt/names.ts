@@ -10,7 +10,7 @@ export function checkKey(key: string): string {
 }
 
 /** The prefix of names that CRDT types use internally. Replica ids must not start with it. */
-export const RESERVED = '\0'
+const RESERVED = '\0'
 
 /** Returns the replica id. @throws {OptionError} If it is empty, reserved or not well-formed Unicode. */
 export function validateReplicaId(owner: string, name: string): string {

@@ -9,7 +9,7 @@ import { type EncodedRecord, hasValue, latestStamp } from './record.ts'
 import type { RecordTable } from './record-table.ts'
 
 /** Maximum number of keys listed in a difference, which takes a few megabytes. Further keys are only counted. */
-export const MAX_LISTED_KEYS = 10_000
+const MAX_LISTED_KEYS = 10_000
 
 /** The number of parts into which a differing range is divided. */
 const BRANCHING = 16

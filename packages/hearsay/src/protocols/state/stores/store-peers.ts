@@ -188,6 +188,6 @@ export function hasStatus({ status }: StorePeer, name: keyof typeof REPLICA_STAT
 }
 
 /** Returns whether a peer has caught up and is not leaving. */
-export function isSteady(peer: StorePeer): boolean {
+function isSteady(peer: StorePeer): boolean {
   return hasStatus(peer, 'catchingUp') === false && hasStatus(peer, 'leaving') === false
 }
