@@ -12,6 +12,8 @@ const PACKAGE_SOURCES = ['packages/hearsay/src', 'packages/agent/src', 'packages
 const BUILD_INPUTS = ['package-lock.json', 'tsconfig.json', 'tsconfig.dist.json', 'tools/setup/build.mjs']
 /** Where tsconfig.dist.json writes the declarations of all packages. */
 const DECLARATIONS = at('node_modules/.cache/hearsay/types')
+/** Bundled into the library, which needs only this small part of a package of 2 MB. */
+const PROTOBUF_WIRE = '@bufbuild/protobuf/wire'
 
 const TARGETS = {
   /** The three packages, as they are published. */
@@ -74,6 +76,16 @@ async function buildLibrary() {
   for (const name of Object.keys(entries))
     writeFileSync(join(esm, `${name}.d.ts`), `export * from '../cjs/${name}.js'\n`)
   guardYjs(esm, cjs)
+  writeNotices(at('packages/hearsay/dist/THIRD_PARTY_NOTICES.txt'))
+}
+
+/** Copies the license headers of the bundled code, which has two copyright holders. */
+function writeNotices(file) {
+  const folder = at('node_modules/@bufbuild/protobuf/dist/esm/wire')
+  const headers = ['binary-encoding.js', 'varint.js'].map((name) =>
+    /^(?:\/\/.*\n)+/.exec(readFileSync(join(folder, name), 'utf8'))[0].replace(/^\/\/ ?/gm, ''),
+  )
+  writeFileSync(file, [`hearsay includes code from ${PROTOBUF_WIRE}, under these terms.\n`, ...headers].join('\n'))
 }
 
 /** A static import of a missing package fails before any of our code runs, so a small loader looks for yjs first. */
@@ -106,10 +118,10 @@ async function buildProgram(folder, packageName, sources) {
   copyDeclarations(entries, dir)
 }
 
-/** Bundles our own code; dependencies stay imports. Source maps refer to `src/`, which is published too. */
+/** Bundles our own code; other dependencies stay imports. Source maps refer to `src/`, which is published too. */
 async function bundle(input, output) {
   await emit(
-    { input, external: isPackage },
+    { input, external: (id) => id !== PROTOBUF_WIRE && isPackage(id) },
     { chunkFileNames: 'chunk-[name]-[hash].js', sourcemapExcludeSources: true, comments: { jsdoc: false }, ...output },
   )
   for (const name of readdirSync(output.dir)) if (name.endsWith('.map')) shrinkSourceMap(join(output.dir, name))
@@ -119,7 +131,12 @@ async function bundle(input, output) {
 function shrinkSourceMap(file) {
   const map = JSON.parse(readFileSync(file, 'utf8'))
   const startsLine = ([, source, line], i, all) => i === 0 || source !== all[i - 1][1] || line !== all[i - 1][2]
-  map.mappings = encode(decode(map.mappings).map((segments) => segments.filter(startsLine)))
+  const published = map.sources.filter((source) => !source.includes('node_modules'))
+  const indexes = map.sources.map((source) => published.indexOf(source))
+  const reindex = ([column, source, ...rest]) => (indexes[source] >= 0 ? [column, indexes[source], ...rest] : [column])
+  map.mappings = encode(decode(map.mappings).map((segments) => segments.filter(startsLine).map(reindex)))
+  map.sources = published
+  delete map.x_google_ignoreList // lists the sources that were just removed
   writeFileSync(file, JSON.stringify(map))
 }
 
