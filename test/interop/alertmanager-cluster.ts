@@ -6,6 +6,7 @@ import { Alertmanager } from './alertmanager.ts'
 import { HearsayInteropAgent } from './hearsay-interop-agent.ts'
 
 const TIMEOUT_MS = 60_000
+const SILENCE_RETRY_MS = 15_000
 
 /** Two real Alertmanagers and a hearsay agent that speaks plain memberlist. */
 export class AlertmanagerCluster {
@@ -71,10 +72,14 @@ export class AlertmanagerCluster {
       [this.first, this.second],
       [this.second, this.first],
     ] as const) {
-      const id = await from.silence('job')
-      const ms = await waitUntil('the silence is known to both', async () => (await to.silences()).includes(id), {
-        timeoutMs: TIMEOUT_MS,
-      })
+      // Alertmanager gossips a silence only three times, which can all miss its peer. The next full sync takes a minute.
+      const ids: string[] = []
+      const startedAt = performance.now()
+      const isKnown = async (): Promise<boolean> => {
+        if (performance.now() - startedAt >= ids.length * SILENCE_RETRY_MS) ids.push(await from.silence('job'))
+        return (await to.silences()).some((id) => ids.includes(id))
+      }
+      const ms = await waitUntil('a silence is known to both', isKnown, { timeoutMs: TIMEOUT_MS })
       this.#report.figure('a silence reaches the other Alertmanager', ms, 'ms')
     }
   }
