@@ -1,5 +1,6 @@
 import { isUint8Array } from '../../base/bytes.ts'
 import { badOption, errorMessage, HearsayError } from '../../base/errors.ts'
+import { decodeStructured, encodeStructured } from './structured-codec.ts'
 
 /**
  * Converts the values of a topic or a store to and from bytes.
@@ -17,8 +18,11 @@ export interface Codec<T> {
   decode(payload: Uint8Array): T
 }
 
-/** The built-in codecs. */
-export type CodecName = 'bytes' | 'text' | 'json'
+/**
+ * The built-in codecs. `'structured'` carries primitives, arrays, plain objects, `Uint8Array`s, `Date`s, `Map`s and `Set`s
+ * unchanged, and rejects any other value with `ERR_NOT_PLAIN`. A `Buffer` arrives as a `Uint8Array`.
+ */
+export type CodecName = 'bytes' | 'text' | 'json' | 'structured'
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
@@ -55,6 +59,7 @@ const CODECS: Readonly<Record<CodecName, Codec<unknown>>> = {
     },
     decode: (payload): unknown => JSON.parse(decodeText(payload)),
   },
+  structured: { encode: encodeStructured, decode: decodeStructured },
 }
 
 /**

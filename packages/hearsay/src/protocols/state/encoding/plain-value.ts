@@ -194,7 +194,7 @@ function readRecord(from: ByteReader, nesting: number): PlainValue {
 }
 
 /** Returns whether an object's prototype is null or the `Object.prototype` of any realm. Class instances are not plain. */
-function isPlainObject(value: object): boolean {
+export function isPlainObject(value: object): boolean {
   const prototype = Object.getPrototypeOf(value) as object | null
   if (prototype === null || prototype === Object.prototype) return true
   // `Object.prototype` is the only root prototype from which its own constructor inherits.

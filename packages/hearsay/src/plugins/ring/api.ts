@@ -1,0 +1,209 @@
+import type { EventEmitter } from 'events'
+import type { Member } from '../../node/api.ts'
+import type { RequestContext, RequestOptions } from '../rpc/api.ts'
+import type { Codec, CodecName } from '../shared/codec.ts'
+
+/** The method that the ring plugin adds to a node. */
+export interface RingApi {
+  /**
+   * Joins a ring, which divides keys among the members that have joined it.
+   *
+   * @param name - 1 to 100 bytes of UTF-8.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option, or if this node already has the ring open;
+   *   `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [ring()] })
+   * const counts = new Map<string, number>()
+   * const visits = node.ring('visits', {
+   *   state: counts,
+   *   handle: (key) => counts.set(key, (counts.get(key) ?? 0) + 1).get(key),
+   * })
+   * console.log(await visits.request('/pricing'))
+   */
+  ring<Request = unknown, Response = unknown, State = unknown>(
+    name: string,
+    options?: RingOptions<Request, Response, State>,
+  ): Ring<Request, Response>
+}
+
+/** Options for `node.ring()`. */
+export interface RingOptions<Request = unknown, Response = unknown, State = unknown> {
+  /** Handles the requests for the keys that this node owns. Handlers run concurrently, even for one key. */
+  readonly handle?: ((key: string, request: Request, context: RequestContext) => Response | Promise<Response>) | undefined
+  /** The state that moves with its keys: a `Map`, or your own hooks. Default: none. */
+  readonly state?: RingState<State> | undefined
+  /**
+   * Combines two states of one key. That is needed after a partition, a long pause or a handoff timeout, when two members
+   * have served the key. It may be called again with a state that it has already merged. Default: keep the state of the
+   * member that served the key last, and emit the warning `ERR_HANDOFF_CONFLICT`.
+   */
+  readonly merge?: ((local: State, received: State, key: string) => State) | undefined
+  /** This node's share of the keys relative to other members, from 0 to 1,000,000. With 0 it only sends requests. Default: 1. */
+  readonly weight?: number | undefined
+  /** This node owns keys only while it has all of these tags. Otherwise it only sends requests. Default: none. */
+  readonly tags?: Readonly<Record<string, string>> | undefined
+  /** This node owns keys only while it has a quorum. It requires the node's `partition` option. Default: `false`. */
+  readonly requireQuorum?: boolean | undefined
+  /** Moves busy keys from members with more requests than average to members with fewer. Default: `false`. */
+  readonly balance?: boolean | BalanceOptions | undefined
+  /**
+   * How long a new owner waits for a handoff that makes no progress, in milliseconds. It then serves the key without its
+   * state, and emits the warning `ERR_HANDOFF_TIMEOUT`. Default: 10000.
+   */
+  readonly handoffTimeoutMs?: number | undefined
+  /** The maximum number of requests that wait on this node for a handoff. More fail with `ERR_BUSY`. Default: 10000. */
+  readonly maxWaiting?: number | undefined
+  /** Encodes requests, responses and state. Default: `'structured'`. */
+  readonly codec?: CodecName | Codec<Request | Response | State> | undefined
+}
+
+/**
+ * The handoff hooks of a ring. A `Map` implements them.
+ *
+ * When a key moves, the old owner waits for the key's running requests and calls `get`. The new owner calls `set`, the old
+ * owner calls `delete`, and only then does the new owner serve the key. If `get` or `set` fails, it is retried.
+ */
+export interface RingState<State> {
+  /** Returns the keys that have state on this node. It is called after each change that may move keys away. */
+  keys(): Iterable<string>
+  /** Returns the state of a key, or `undefined` if there is nothing to send. It can have up to 15 MiB, encoded. */
+  get(key: string): State | undefined | Promise<State | undefined>
+  /** Installs the state of a key. It may return a promise. */
+  set(key: string, state: State): unknown
+  /** Removes the state of a key that has moved. It may return a promise. */
+  delete(key: string): unknown
+}
+
+/** The `balance` option of a ring. Load is measured in requests per second. */
+export interface BalanceOptions {
+  /** How often members report their load and move keys, in milliseconds. Default: 5000. */
+  readonly intervalMs?: number | undefined
+  /** A member moves keys away when its load exceeds the mean by this fraction. Default: 0.25. */
+  readonly tolerance?: number | undefined
+  /** A member with fewer requests per second moves no keys away. Default: 10. */
+  readonly minLoad?: number | undefined
+}
+
+/** A ring that this node has joined. */
+export interface Ring<Request = unknown, Response = unknown> extends EventEmitter<RingEvents>, AsyncDisposable {
+  readonly name: string
+  /**
+   * Resolves when this node knows the ring's members, and the keys that it owns have been handed to it.
+   *
+   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
+   */
+  ready(options?: RequestOptions): Promise<void>
+  /**
+   * Returns the member that owns a key, as far as this node knows. Await {@link ready} before the first call.
+   *
+   * @throws {HearsayError} `ERR_EMPTY_RING` if no member owns keys.
+   */
+  owner(key: string): Member
+  /**
+   * Returns up to `count` members for the replicas of a key, starting with its owner. No two are in the same zone until
+   * every zone has one.
+   *
+   * @throws {HearsayError} `ERR_EMPTY_RING` if no member owns keys.
+   */
+  owners(key: string, count: number): Member[]
+  /** Returns whether this node may serve a key now: it is the owner, and the previous owner has handed the key over. */
+  owns(key: string): boolean
+  /** Returns the members that own keys, sorted by name. */
+  members(): RingMember[]
+  /**
+   * Runs the `handle` function on the owner of a key, and resolves with its result.
+   *
+   * While the key moves or its owner is unreachable, the request waits and is retried until its timeout. The handler runs
+   * at most once, unless the request is `idempotent`.
+   *
+   * @param key - At most 1,024 bytes of UTF-8.
+   * @param request - At most 15 MiB, encoded. So is the response.
+   * @throws {RemoteError} If the handler throws, or its result cannot be encoded.
+   * @throws {HearsayError} `ERR_EMPTY_RING`, `ERR_NO_HANDLER`, `ERR_BUSY`, `ERR_TOO_MANY_HOPS`, `ERR_NOT_PLAIN`,
+   *   `ERR_TOO_LARGE` or `ERR_BAD_OPTION`, if the handler did not run. `ERR_MEMBER_LOST`, `ERR_TIMEOUT`, `ERR_ABORTED` or
+   *   `ERR_CLOSED`, if it may have run.
+   */
+  request(key: string, request?: Request, options?: RingRequestOptions): Promise<Response>
+  /**
+   * Keeps a key on this node while you work on it outside of `handle`. If this node is the owner, it waits for the key's
+   * handoff, and resolves with a function that you must call when you have finished. It resolves with `undefined` if
+   * another member owns the key. It is not a lock: any number of callers can hold one key.
+   *
+   * @throws {HearsayError} `ERR_EMPTY_RING`; `ERR_BUSY`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
+   */
+  acquire(key: string, options?: RequestOptions): Promise<(() => void) | undefined>
+  /**
+   * Moves a key to a member, where it stays until it is moved again or the member leaves the ring. The other keys in its
+   * shard, 1 in 131,072, move with it. Resolves when the member has accepted; the handoff follows.
+   *
+   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER` if the member owns no keys in this ring; `ERR_BUSY` if 1,024 shards have
+   *   been moved to it; `ERR_UNAVAILABLE`; `ERR_MEMBER_LOST`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
+   */
+  move(key: string, member: string | { readonly name: string }, options?: RequestOptions): Promise<void>
+  /**
+   * Changes this node's weight. With 0, it hands all of its keys over and stays in the ring to send requests.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_CLOSED`.
+   */
+  setWeight(weight: number): void
+  /**
+   * Hands this node's keys over, and leaves the ring. `node.leave()` does this for all rings.
+   *
+   * @returns The keys that no member took within `timeoutMs` (default: 10000). Their state stays in `state`.
+   */
+  close(options?: RequestOptions): Promise<{ readonly unconfirmed: readonly string[] }>
+}
+
+/** Options for `ring.request()`. `timeoutMs` covers all attempts. */
+export interface RingRequestOptions extends RequestOptions {
+  /** Whether it is safe to run the handler twice. If so, the request is retried when its owner fails. Default: `false`. */
+  readonly idempotent?: boolean
+  /** How many members may redirect the request before it fails with `ERR_TOO_MANY_HOPS`. Default: 16. */
+  readonly maxHops?: number
+}
+
+/** A member that owns keys in a ring. */
+export interface RingMember {
+  readonly member: Member
+  readonly weight: number
+  /** The number of shards that were moved to this member by `move()` or by load balancing. */
+  readonly movedShards: number
+}
+
+/** The events of a ring. */
+export interface RingEvents {
+  /** Keys have a new owner, because a member joined, left or failed, or changed its weight, or a key was moved. */
+  change: [change: RingChange]
+  /** This node has received all the keys that it gained, and serves them. */
+  ready: []
+}
+
+/** The argument of a ring's `change` event. */
+export interface RingChange {
+  /** The members that own keys now. */
+  readonly members: readonly RingMember[]
+  /** Returns the name of the member that owned a key before the change, or `undefined` if the ring was empty. */
+  previousOwner(key: string): string | undefined
+}
+
+/** One ring in `node.stats().rings`: counters since the ring was opened, and current values. */
+export interface RingStats {
+  readonly name: string
+  /** The number of members that own keys, which may include this node. */
+  readonly owners: number
+  /** This node's current weight. It is 0 if the node owns no keys. */
+  readonly weight: number
+  /** The requests that this node made, and how many of them were rejected. */
+  readonly requests: number
+  readonly failed: number
+  /** The requests that this node served, including calls of `acquire()`. */
+  readonly served: number
+  /** The requests that are waiting on this node for a handoff. */
+  readonly waiting: number
+  /** The keys whose state this node has sent and received, and those that it still has to hand over. */
+  readonly keysSent: number
+  readonly keysReceived: number
+  readonly keysToSend: number
+  /** The handoffs that this node stopped waiting for. */
+  readonly handoffTimeouts: number
+}
