@@ -12,6 +12,7 @@ const RANKS: Readonly<Record<string, number>> = {
   'hearsay/protocols/dissemination': 2,
   'hearsay/protocols/state': 2,
   'hearsay/protocols/guard': 2,
+  'hearsay/protocols/sharding': 2,
   'hearsay/sim': 2,
   'hearsay/codec': 3,
   'hearsay/protocols/index.ts': 4,

@@ -54,7 +54,8 @@ function rotate(word: number, bits: number): number {
   return (word << bits) | (word >>> (32 - bits))
 }
 
-function avalanche(word: number): number {
+/** MurmurHash3's finalizer: a permutation of 32-bit words in which each input bit affects every output bit. */
+export function avalanche(word: number): number {
   const first = Math.imul(word ^ (word >>> 16), 0x85ebca6b)
   const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35)
   return second ^ (second >>> 16)

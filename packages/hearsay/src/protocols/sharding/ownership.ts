@@ -1,0 +1,350 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
+import type { Env, PeerId, TimerId } from '../../core/env.ts'
+import type { MemberLocation, Peers } from '../../core/ports.ts'
+import { type Candidate, candidate, outranks, Placement } from './placement.ts'
+import {
+  MAX_CLAIMS,
+  MAX_WEIGHT,
+  type MemberVersion,
+  RING_TAGS,
+  type RingEvent,
+  type RingMessage,
+  type RingStatus,
+} from './protocol.ts'
+
+/** The backoff between two requests for a peer's status. */
+const MIN_POLL_MS = 100
+const MAX_POLL_MS = 1000
+/** For this long, a status with a lower version counts as reordered. Later it is accepted, so a false version heals. */
+const REORDER_MS = 1000
+const MAX_GENERATION = 0xffff_ffff
+const MAX_GONE_INSTANCES = 1024
+
+/** The other live members that speak the ring protocol. */
+export interface RingPeers extends Peers {
+  instanceOf(peer: PeerId): number | undefined
+  locationOf(peer: PeerId): MemberLocation
+}
+
+/** The services that the rings of one node share. */
+export interface RingContext {
+  readonly env: Env<RingMessage, RingEvent>
+  readonly peers: RingPeers
+  readonly self: string
+  /** Returns a number that is higher than any version that this node has sent. */
+  nextVersion(): number
+}
+
+/** What this node knows about one peer in one ring. */
+class Peer {
+  readonly id: PeerId
+  readonly instance: number
+  /** Undefined unless the peer has the ring open. */
+  candidate: Candidate | undefined
+  /** 0 until the peer has answered. */
+  version = 0
+  versionAt = 0
+  seen = 0
+  /** The versions that the peer knows, and this node does not know yet. */
+  missing: readonly MemberVersion[] = []
+  /** The shards that the peer has yet to hand over. */
+  held = new Set<number>()
+  /** When this node stops waiting for the peer. Infinite while it does not wait. */
+  deadline = Number.POSITIVE_INFINITY
+  hasTimedOut = false
+  /** When to ask for the peer's status. Infinite while there is no need. */
+  pollAt = 0
+  pollMs = MIN_POLL_MS
+  isReplyDue = false
+  /** The number of held shards in the last status that was sent to the peer. */
+  sentHeld = 0
+
+  constructor(id: PeerId, instance: number) {
+    this.id = id
+    this.instance = instance
+  }
+}
+
+/**
+ * Decides which shards of one ring this node may serve. Being the owner is not enough: a shard that the node has gained
+ * is served only when every peer has confirmed that it has neither work nor state left for it. See README.md.
+ */
+export class Ownership {
+  readonly #context: RingContext
+  readonly #ring: string
+  readonly #timerKey: number
+  readonly #timeoutMs: number
+  readonly #peers = new Map<PeerId, Peer>()
+  readonly #byInstance = new Map<number, Peer>()
+  readonly #gone = new BoundedMap<number, true>(MAX_GONE_INSTANCES)
+  #self: Candidate
+  #version: number
+  #placement: Placement | undefined
+  #hasJoined = false
+  #isConfirmed = false
+  /** The peers that hold shards of this node. */
+  #holders: readonly Peer[] = []
+  /** Every rank that this node and its peers have had since all peers last confirmed. */
+  #history: { readonly own: Candidate[]; readonly rivals: Candidate[] }
+  #timer: TimerId = 0
+  #timerAt = Number.POSITIVE_INFINITY
+
+  constructor(context: RingContext, ring: string, timerKey: number, weight: number, timeoutMs: number) {
+    this.#context = context
+    this.#ring = ring
+    this.#timerKey = timerKey
+    this.#timeoutMs = timeoutMs
+    this.#self = candidate(context.self, weight, context.peers.locationOf(context.env.self).zone)
+    this.#version = context.nextVersion()
+    this.#history = { own: [{ ...this.#self, weight: 0 }], rivals: [] }
+    for (const peer of context.peers.neighbors) this.#add(peer)
+    this.#review()
+  }
+
+  get self(): Candidate {
+    return this.#self
+  }
+
+  /** The current assignment of shards. It is a new object whenever owners may have changed. */
+  get placement(): Placement {
+    return (this.#placement ??= new Placement([this.#self, ...this.#rivals()]))
+  }
+
+  /** Whether the node knows all members, and serves every shard that it owns. */
+  get isReady(): boolean {
+    return this.#isConfirmed && this.#holders.length === 0
+  }
+
+  /** Returns whether this node owns a shard, whether or not it has been handed over. */
+  isOwner(shard: number): boolean {
+    return this.placement.owner(shard) === this.#self
+  }
+
+  /** Returns whether this node may serve a shard now. */
+  serves(shard: number): boolean {
+    if (!this.isOwner(shard) || this.#holders.some(({ held }) => held.has(shard))) return false
+    const { own, rivals } = this.#history
+    return this.#isConfirmed || own.every((self) => self.weight > 0 && rivals.every((r) => outranks(self, r, shard)))
+  }
+
+  /** Reports that the node is in its cluster. Until then, it cannot know who else owns shards. */
+  onJoined(): void {
+    this.#hasJoined = true
+    this.#review()
+  }
+
+  setWeight(weight: number): void {
+    if (weight === this.#self.weight) return
+    this.#announce({ ...this.#self, weight, claims: weight > 0 ? this.#self.claims : new Map() })
+  }
+
+  /** Makes this node the owner of some shards. Returns false if it has no weight, or would have too many claims. */
+  claim(shards: readonly number[]): boolean {
+    const claims = new Map(this.#self.claims)
+    const rivals = this.#rivals()
+    for (const shard of shards.filter((next) => !claims.has(next))) {
+      const highest = rivals.reduce((max, rival) => Math.max(max, rival.claims.get(shard) ?? 0), 0)
+      claims.set(shard, Math.min(highest + 1, MAX_GENERATION))
+    }
+    if (this.#self.weight === 0 || claims.size > MAX_CLAIMS) return false
+    if (claims.size > this.#self.claims.size) this.#announce({ ...this.#self, claims })
+    return true
+  }
+
+  /** Gives up the claims that match. */
+  unclaim(matches: (shard: number) => boolean): void {
+    const claims = new Map([...this.#self.claims].filter(([shard]) => !matches(shard)))
+    if (claims.size < this.#self.claims.size) this.#announce({ ...this.#self, claims })
+  }
+
+  /** Starts again as a new member would, because peers may have declared this node failed and taken its shards. */
+  reset(): void {
+    this.#history.own.push({ ...this.#self, weight: 0 })
+    this.#announce({ ...this.#self, claims: new Map() })
+  }
+
+  /** Asks for a `flush-due` event within `delayMs`. */
+  scheduleFlush(delayMs: number): void {
+    const { env } = this.#context
+    const at = env.now() + Math.max(0, delayMs)
+    if (at >= this.#timerAt) return
+    env.clearTimer(this.#timer)
+    this.#timerAt = at
+    this.#timer = env.setTimer(Math.max(0, delayMs), 0, this.#timerKey)
+  }
+
+  /**
+   * Sends each peer that needs it this node's status.
+   * @param held - The shards that this node does not own in the current placement, but has work or state for.
+   */
+  flush(held: readonly number[]): void {
+    const now = this.#context.env.now()
+    const owners = [...this.#peers.values()].filter((peer) => (peer.candidate?.weight ?? 0) > 0)
+    for (const peer of this.#peers.values()) {
+      const { candidate: rival } = peer
+      const heldForPeer = rival === undefined ? [] : held.filter((shard) => outranks(rival, this.#self, shard))
+      const wantsReply = peer.pollAt <= now
+      if (!wantsReply && !peer.isReplyDue && heldForPeer.length === peer.sentHeld) continue
+      if (wantsReply) {
+        peer.pollAt = now + peer.pollMs
+        peer.pollMs = Math.min(2 * peer.pollMs, MAX_POLL_MS)
+      }
+      peer.isReplyDue = false
+      peer.sentHeld = heldForPeer.length
+      this.#send(peer, {
+        ...closedStatus(this.#ring, this.#version, peer.version),
+        isOpen: true,
+        weight: this.#self.weight,
+        claims: [...this.#self.claims].map(([shard, generation]) => ({ shard, generation })),
+        held: heldForPeer,
+        members: owners.filter((other) => other !== peer).map(({ instance, version }) => ({ instance, version })),
+        wantsReply,
+      })
+    }
+    this.#scheduleNext()
+  }
+
+  /** Tells the peers that this node has left the ring. */
+  close(): void {
+    this.#context.env.clearTimer(this.#timer)
+    const version = this.#context.nextVersion()
+    for (const peer of this.#peers.values())
+      if (peer.candidate !== undefined) this.#send(peer, closedStatus(this.#ring, version, peer.version))
+  }
+
+  onMemberJoined(id: PeerId): void {
+    this.#add(id)
+    this.#review()
+  }
+
+  onMemberGone(id: PeerId): void {
+    const peer = this.#peers.get(id)
+    if (peer === undefined) return
+    this.#setCandidate(peer, undefined)
+    this.#peers.delete(id)
+    this.#byInstance.delete(peer.instance)
+    this.#gone.set(peer.instance, true)
+    this.#review()
+  }
+
+  onStatus(from: PeerId, status: RingStatus): void {
+    const peer = this.#peers.get(from)
+    const now = this.#context.env.now()
+    if (peer === undefined || !(status.weight >= 0 && status.weight <= MAX_WEIGHT)) return
+    if (status.version < peer.version && now - peer.versionAt < REORDER_MS) return
+    const held = new Set(status.held.filter((shard) => !this.serves(shard))) // service is never interrupted for a peer
+    const isNew = status.version !== peer.version || status.isOpen !== (peer.candidate !== undefined)
+    if (isNew || held.size < peer.held.size) peer.deadline = Number.POSITIVE_INFINITY // progress restarts the timeout
+    peer.isReplyDue ||= status.wantsReply || (isNew && (status.isOpen || peer.candidate !== undefined))
+    peer.seen = status.seen
+    peer.missing = status.members
+    peer.held = held
+    peer.hasTimedOut = false
+    if (isNew) {
+      peer.version = status.version
+      peer.versionAt = now
+      this.#setCandidate(peer, status.isOpen ? this.#candidateOf(from, status) : undefined)
+      this.unclaim((shard) => !this.isOwner(shard))
+    }
+    this.#review()
+  }
+
+  onTimer(): void {
+    const { env } = this.#context
+    this.#timerAt = Number.POSITIVE_INFINITY
+    const late = [...this.#peers.values()].filter(({ deadline }) => deadline <= env.now())
+    for (const peer of late) {
+      const shards = [...peer.held].filter((shard) => this.isOwner(shard)).length
+      env.emit({ type: 'timeout', ring: this.#ring, peer: peer.id, shards })
+      peer.held.clear()
+      peer.hasTimedOut = true
+    }
+    if (late.length > 0) this.#review()
+    env.emit({ type: 'flush-due', ring: this.#ring })
+  }
+
+  #add(id: PeerId): void {
+    const peer = new Peer(id, this.#context.peers.instanceOf(id) ?? 0)
+    this.#peers.set(id, peer)
+    this.#byInstance.set(peer.instance, peer)
+  }
+
+  #candidateOf(id: PeerId, { weight, claims }: RingStatus): Candidate {
+    const { peers } = this.#context
+    const generations = new Map(claims.map(({ shard, generation }) => [shard, Math.min(generation, MAX_GENERATION)]))
+    return candidate(peers.nameOf(id) ?? '', weight, peers.locationOf(id).zone, generations)
+  }
+
+  #setCandidate(peer: Peer, next: Candidate | undefined): void {
+    if ((peer.candidate?.weight ?? 0) > 0 || (next?.weight ?? 0) > 0) this.#onPlacementChange()
+    if (next !== undefined && next.weight > 0) this.#history.rivals.push(next)
+    peer.candidate = next
+  }
+
+  #announce(self: Candidate): void {
+    this.#self = self
+    this.#version = this.#context.nextVersion()
+    this.#history.own.push(self)
+    this.#onPlacementChange()
+    for (const peer of this.#peers.values()) Object.assign(peer, { pollAt: 0, pollMs: MIN_POLL_MS, hasTimedOut: false })
+    this.#review()
+  }
+
+  #onPlacementChange(): void {
+    this.#placement = undefined
+    this.scheduleFlush(0)
+  }
+
+  #rivals(): Candidate[] {
+    return [...this.#peers.values()].flatMap((peer) => peer.candidate ?? [])
+  }
+
+  /** Works out which peers this node is waiting for. */
+  #review(): void {
+    const { env } = this.#context
+    const holders: Peer[] = []
+    this.#isConfirmed = this.#hasJoined
+    for (const peer of this.#peers.values()) {
+      if (peer.missing.length > 0) peer.missing = peer.missing.filter((member) => !this.#knows(member))
+      const hasConfirmed =
+        peer.version > 0 && (peer.candidate === undefined || (peer.seen === this.#version && peer.missing.length === 0))
+      const isHolder = this.#ownsAny(peer.held)
+      const isAwaited = isHolder || !(hasConfirmed || peer.hasTimedOut)
+      if (isHolder) holders.push(peer)
+      if (!hasConfirmed && !peer.hasTimedOut) this.#isConfirmed = false
+      peer.deadline = isAwaited ? Math.min(peer.deadline, env.now() + this.#timeoutMs) : Number.POSITIVE_INFINITY
+      if (hasConfirmed && !isHolder) Object.assign(peer, { pollAt: Number.POSITIVE_INFINITY, pollMs: MIN_POLL_MS })
+      else peer.pollAt = Math.min(peer.pollAt, env.now() + peer.pollMs)
+    }
+    this.#holders = holders
+    if (this.#isConfirmed) this.#history = { own: [this.#self], rivals: this.#rivals() }
+    this.#scheduleNext()
+    env.emit({ type: 'progress', ring: this.#ring })
+  }
+
+  #knows({ instance, version }: MemberVersion): boolean {
+    const peer = this.#byInstance.get(instance)
+    return peer === undefined ? this.#gone.has(instance) : peer.version >= version
+  }
+
+  #ownsAny(shards: ReadonlySet<number>): boolean {
+    for (const shard of shards) if (this.isOwner(shard)) return true
+    return false
+  }
+
+  #scheduleNext(): void {
+    let at = Number.POSITIVE_INFINITY
+    for (const peer of this.#peers.values()) at = Math.min(at, peer.isReplyDue ? 0 : peer.pollAt, peer.deadline)
+    this.scheduleFlush(at - this.#context.env.now())
+  }
+
+  #send(peer: Peer, status: RingStatus): void {
+    this.#context.env.send(peer.id, status, 'connection')
+  }
+}
+
+/** Returns the status of a member that does not have a ring open. */
+export function closedStatus(ring: string, version: number, seen: number): RingStatus {
+  const nothing = { weight: 0, claims: [], held: [], members: [], wantsReply: false }
+  return { tag: RING_TAGS.status, ring, isOpen: false, version, seen, ...nothing }
+}

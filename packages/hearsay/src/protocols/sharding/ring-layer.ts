@@ -1,0 +1,69 @@
+import type { Env, PeerId } from '../../core/env.ts'
+import type { LagEvent } from '../../core/event.ts'
+import type { Layer } from '../../core/layer.ts'
+import type { MemberGoneEvent, MemberJoinedEvent } from '../../core/ports.ts'
+import { closedStatus, Ownership, type RingContext, type RingPeers } from './ownership.ts'
+import { RING_TAGS, type RingEvent, type RingMessage } from './protocol.ts'
+
+/** Runs the {@link Ownership} of each open ring, and answers for the rings that are not open. */
+export class RingLayer implements Layer<RingMessage> {
+  readonly eventTypes: readonly string[] = ['member-joined', 'member-gone', 'lag']
+  readonly #context: RingContext
+  readonly #maxPauseMs: number
+  readonly #byName = new Map<string, Ownership>()
+  readonly #byTimerKey = new Map<number, Ownership>()
+  #version = 1
+  #lastTimerKey = 0
+
+  /** @param maxPauseMs - After a longer pause, peers may have declared this node failed. */
+  constructor(env: Env<RingMessage, RingEvent>, peers: RingPeers, self: string, maxPauseMs: number) {
+    this.#context = { env, peers, self, nextVersion: () => ++this.#version }
+    this.#maxPauseMs = maxPauseMs
+  }
+
+  /** @param timeoutMs - How long to wait for a peer that makes no progress. */
+  open(name: string, weight: number, timeoutMs: number): Ownership {
+    const ownership = new Ownership(this.#context, name, ++this.#lastTimerKey, weight, timeoutMs)
+    this.#byName.set(name, ownership)
+    this.#byTimerKey.set(this.#lastTimerKey, ownership)
+    return ownership
+  }
+
+  close(name: string): void {
+    const ownership = this.#byName.get(name)
+    ownership?.close()
+    this.#byName.delete(name)
+    for (const [key, other] of this.#byTimerKey) if (other === ownership) this.#byTimerKey.delete(key)
+  }
+
+  /** Reports this node's load in a ring to a member. */
+  sendLoad(ring: string, member: string, load: number): void {
+    const peer = this.#context.peers.peerOf(member)
+    if (peer !== undefined) this.#context.env.send(peer, { tag: RING_TAGS.load, ring, load }, 'connection')
+  }
+
+  start(): void {}
+
+  onMessage(from: PeerId, message: RingMessage): void {
+    const { env, peers } = this.#context
+    const { ring } = message
+    const ownership = this.#byName.get(ring)
+    if (message.tag === RING_TAGS.load) {
+      const { load } = message
+      if (load >= 0 && Number.isFinite(load)) env.emit({ type: 'load', ring, member: peers.nameOf(from) ?? '', load })
+    } else if (ownership !== undefined) ownership.onStatus(from, message)
+    else if (message.isOpen) env.send(from, closedStatus(ring, this.#version, message.version), 'connection')
+  }
+
+  onTimer(_kind: number, key: number): void {
+    this.#byTimerKey.get(key)?.onTimer()
+  }
+
+  onEvent(event: MemberJoinedEvent | MemberGoneEvent | LagEvent): void {
+    for (const ownership of this.#byName.values()) {
+      if (event.type === 'member-joined') ownership.onMemberJoined(event.member.peer)
+      else if (event.type === 'member-gone') ownership.onMemberGone(event.member.peer)
+      else if (event.ms >= this.#maxPauseMs) ownership.reset()
+    }
+  }
+}
