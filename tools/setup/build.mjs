@@ -75,7 +75,8 @@ async function buildLibrary() {
   copyDeclarations(entries, cjs)
   for (const name of Object.keys(entries))
     writeFileSync(join(esm, `${name}.d.ts`), `export * from '../cjs/${name}.js'\n`)
-  guardYjs(esm, cjs)
+  guardPeer(esm, cjs, { entry: 'yjs', peer: 'yjs', name: 'YjsDocument' })
+  guardPeer(esm, cjs, { entry: 'socket.io', peer: 'socket.io-adapter', name: 'createAdapter' })
   writeNotices(at('packages/hearsay/dist/THIRD_PARTY_NOTICES.txt'))
 }
 
@@ -88,20 +89,20 @@ function writeNotices(file) {
   writeFileSync(file, [`hearsay includes code from ${PROTOBUF_WIRE}, under these terms.\n`, ...headers].join('\n'))
 }
 
-/** A static import of a missing package fails before any of our code runs, so a small loader looks for yjs first. */
-function guardYjs(esm, cjs) {
-  const fail = `throw new HearsayError('ERR_MISSING_DEPENDENCY', 'hearsay/yjs needs the optional package "yjs"; run: npm install yjs', { cause })`
+/** A static import of a missing package fails before any of our code runs, so a small loader looks for the peer first. */
+function guardPeer(esm, cjs, { entry, peer, name }) {
+  const fail = `throw new HearsayError('ERR_MISSING_DEPENDENCY', 'hearsay/${entry} needs the optional package "${peer}"; run: npm install ${peer}', { cause })`
   const loaders = {
     [esm]: `import { HearsayError } from './index.js'
-try { await import('yjs') } catch (cause) { ${fail} }
-export const { YjsDocument } = await import('./yjs-adapter.js')\n`,
+try { await import('${peer}') } catch (cause) { ${fail} }
+export const { ${name} } = await import('./${entry}-adapter.js')\n`,
     [cjs]: `const { HearsayError } = require('./index.js')
-try { require('yjs') } catch (cause) { ${fail} }
-exports.YjsDocument = require('./yjs-adapter.js').YjsDocument\n`,
+try { require('${peer}') } catch (cause) { ${fail} }
+exports.${name} = require('./${entry}-adapter.js').${name}\n`,
   }
   for (const [folder, loader] of Object.entries(loaders)) {
-    renameSync(join(folder, 'yjs.js'), join(folder, 'yjs-adapter.js'))
-    writeFileSync(join(folder, 'yjs.js'), loader)
+    renameSync(join(folder, `${entry}.js`), join(folder, `${entry}-adapter.js`))
+    writeFileSync(join(folder, `${entry}.js`), loader)
   }
 }
 

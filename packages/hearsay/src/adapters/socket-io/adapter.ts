@@ -1,0 +1,190 @@
+import { Adapter, type BroadcastOptions } from 'socket.io-adapter'
+import { errorMessage, HearsayError } from '../../base/errors.ts'
+import { safely } from '../../node/safely.ts'
+import type { Channel, Receiver } from './channel.ts'
+import type { Command, Frame } from './messages.ts'
+import { EncodedEvent, type Namespace, type Packet, PacketCodec, type Socket } from './packet-codec.ts'
+import type { Response } from './response.ts'
+
+/**
+ * The adapter of one namespace. It does not extend socket.io's `ClusterAdapter`, which swallows errors, cannot remove a
+ * failed server from a broadcast with acknowledgements, and finds servers by heartbeats of its own.
+ */
+export class HearsayAdapter extends Adapter implements Receiver {
+  declare readonly nsp: Namespace
+  readonly #channel: Channel
+  readonly #codec: PacketCodec
+  readonly #timeoutMs: number
+  #isAwaitingAcks = false
+
+  constructor(nsp: Namespace, channel: Channel, timeoutMs: number) {
+    super(nsp)
+    this.#channel = channel
+    this.#timeoutMs = timeoutMs
+    this.#codec = new PacketCodec(nsp)
+    Reflect.set(this, 'encoder', this.#codec) // so that the base class does not encode an event again
+    channel.add(nsp.name, this, nsp.adapter)
+  }
+
+  override close(): void {
+    this.#channel.remove(this.nsp.name, this)
+  }
+
+  override broadcast(packet: Packet, options: BroadcastOptions): void {
+    if (options.flags?.local === true) return super.broadcast(packet, options)
+    const frames = this.#codec.toFrames(packet)
+    this.#channel.publish(this.#command('broadcast', options), frames)
+    super.broadcast(new EncodedEvent(frames, () => packet.data), options)
+  }
+
+  /**
+   * socket.io expects `onCount` once for each of `serverCount()` servers, and cannot take a count back when a server fails.
+   * So it is told of one server, and gets the number of remote acknowledgements when no more are due.
+   */
+  override broadcastWithAck(
+    packet: Packet,
+    options: BroadcastOptions,
+    onCount: (clients: number) => void,
+    ack: (value: unknown) => void,
+  ): void {
+    let count = 0
+    const onAck = (value: unknown): void => {
+      count++
+      ack(value)
+    }
+    const isLocal = options.flags?.local === true
+    const remote = isLocal ? Promise.resolve() : this.#call('broadcast', options, this.#codec.toFrames(packet), onAck)
+    remote.then(
+      () => safely(() => onCount(count)),
+      (error: HearsayError) => error.code === 'ERR_TIMEOUT' || this.#channel.report(error), // socket.io has its own timer
+    )
+    super.broadcastWithAck(packet, options, (clients) => (count += clients), ack)
+    this.#isAwaitingAcks = true // socket.io calls serverCount() next
+    queueMicrotask(() => (this.#isAwaitingAcks = false))
+  }
+
+  override async serverCount(): Promise<number> {
+    let count = 1
+    if (this.#isAwaitingAcks) this.#isAwaitingAcks = false
+    else await this.#call('count', undefined, [], () => count++)
+    return count
+  }
+
+  override addSockets(options: BroadcastOptions, targets: string[]): void {
+    if (options.flags?.local !== true) this.#channel.publish({ ...this.#command('join', options), targets })
+    super.addSockets(options, targets)
+  }
+
+  override delSockets(options: BroadcastOptions, targets: string[]): void {
+    if (options.flags?.local !== true) this.#channel.publish({ ...this.#command('leave', options), targets })
+    super.delSockets(options, targets)
+  }
+
+  override disconnectSockets(options: BroadcastOptions, close: boolean): void {
+    if (options.flags?.local !== true) this.#channel.publish({ ...this.#command('disconnect', options), close })
+    super.disconnectSockets(options, close)
+  }
+
+  override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
+    const [local, remote] = [super.fetchSockets(options), [] as unknown[]]
+    if (options.flags?.local !== true) await this.#call('fetch', options, [], (socket) => remote.push(socket))
+    return (await local).concat(remote)
+  }
+
+  override serverSideEmit(args: unknown[]): void {
+    const ack = args.at(-1)
+    if (typeof ack !== 'function') return this.#channel.publish(this.#command('emit'), this.#codec.encodeValue(args))
+    const responses: unknown[] = []
+    this.#call('emit', undefined, this.#codec.encodeValue(args.slice(0, -1)), (value) => responses.push(value)).then(
+      () => safely(() => ack(null, responses)),
+      (error: unknown) => safely(() => ack(error, responses)),
+    )
+  }
+
+  onCommand(command: Command, frames: Frame[], response: Response | undefined, from: string): void {
+    const { type, rooms, except, flags = {}, targets = [], close = false } = command
+    const options = { rooms: new Set(rooms), except: new Set(except), flags }
+    const decode = (): unknown[] | undefined => this.#decode(frames, response, from)
+    if (type === 'join') super.addSockets(options, [...targets])
+    else if (type === 'leave') super.delSockets(options, [...targets])
+    else if (type === 'disconnect') super.disconnectSockets(options, close)
+    else if (type === 'emit') this.#onEmit(decode()?.[0], response)
+    else if (response !== undefined) {
+      if (type === 'fetch') void this.#onFetch(options, response)
+      else if (type === 'broadcast') this.#onBroadcastWithAck(decode(), options, response)
+      else if (type === 'count') this.#respond(response, true)
+    } else if (type === 'broadcast' && (rooms?.some((room) => this.rooms.has(room)) ?? this.sids.size > 0))
+      super.broadcast(new EncodedEvent(frames, () => decode() ?? []), options)
+  }
+
+  #onEmit(args: unknown, response: Response | undefined): void {
+    if (!Array.isArray(args) || args[0] === undefined) return response?.end()
+    this.nsp._onServerSideEmit(response ? [...args, (value: unknown) => this.#respond(response, value)] : args)
+  }
+
+  async #onFetch(options: BroadcastOptions, response: Response): Promise<void> {
+    for (const socket of (await super.fetchSockets(options)) as Socket[]) {
+      const { sessionStore: _circular, ...handshake } = socket.handshake
+      response.write(() =>
+        this.#codec.encodeValue({ id: socket.id, handshake, rooms: [...socket.rooms], data: socket.data }),
+      )
+    }
+    response.end()
+  }
+
+  #onBroadcastWithAck(data: unknown[] | undefined, options: BroadcastOptions, response: Response): void {
+    if (data === undefined) return
+    const packet: Packet = { type: EncodedEvent.TYPE, data }
+    let due = 0
+    const add = (change: number): void => {
+      due += change
+      if (due === 0) response.end()
+    }
+    response.onEnd = () => {
+      if (due > 0) for (const socket of this.nsp.sockets.values()) socket.acks.delete(packet.id as number)
+    }
+    super.broadcastWithAck(packet, options, add, (value: unknown) => {
+      response.write(() => this.#codec.encodeValue(value))
+      add(-1)
+    })
+  }
+
+  #respond(response: Response, value: unknown): void {
+    response.write(() => this.#codec.encodeValue(value))
+    response.end()
+  }
+
+  /** Returns the data of a packet, or reports that it is malformed. */
+  #decode(frames: Frame[], response: Response | undefined, from: string): unknown[] | undefined {
+    try {
+      const [data] = this.#codec.decode(frames)
+      if (data === undefined) throw new TypeError('the packet is incomplete')
+      return data
+    } catch (error) {
+      response?.end(new HearsayError('ERR_UNDECODABLE', `use one parser on all servers: ${errorMessage(error)}`))
+      this.#channel.onUndecodable(from, error)
+      return undefined
+    }
+  }
+
+  #call(
+    type: Command['type'],
+    options: BroadcastOptions | undefined,
+    frames: readonly Frame[],
+    onValue: (value: unknown) => void,
+  ): Promise<void> {
+    return this.#channel.call(
+      this.#command(type, options),
+      frames,
+      options?.flags?.timeout ?? this.#timeoutMs,
+      (part) => {
+        for (const [value] of this.#codec.decode(part)) onValue(value)
+      },
+    )
+  }
+
+  #command(type: Command['type'], options?: BroadcastOptions): Command {
+    const [rooms, except] = [options?.rooms, options?.except].map((set) => (set?.size ? [...set] : undefined))
+    return { type, nsp: this.nsp.name, rooms, except, flags: options?.flags }
+  }
+}

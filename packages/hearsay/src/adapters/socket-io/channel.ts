@@ -1,0 +1,275 @@
+import { badOption, errorMessage, HearsayError } from '../../base/errors.ts'
+import type { Member } from '../../node/api.ts'
+import { safely } from '../../node/safely.ts'
+import type { Topic, TopicGap, TopicMessage } from '../../plugins/pubsub/index.ts'
+import {
+  type CallId,
+  type CallInfo,
+  type Command,
+  decodeMessage,
+  encodeMessage,
+  type Frame,
+  type ResponseHeader,
+  type TopicHeader,
+} from './messages.ts'
+import { Response } from './response.ts'
+import { type AdapterNode, Servers } from './servers.ts'
+
+/** The longest time for which a server keeps a response open, whatever the caller asks for. */
+const MAX_RESPONSE_MS = 3_600_000
+/** The limit on open responses. Further calls are reported as gaps, and time out. */
+const MAX_RESPONSES = 100_000
+
+/** A namespace of this server. */
+export interface Receiver {
+  /** Runs a command from another server. `response` is present if that server waits for one. */
+  onCommand(command: Command, frames: Frame[], response: Response | undefined, from: string): void
+}
+
+/** Receives the problems that no caller can be told about. */
+export interface Reporter {
+  onError(error: Error): void
+  onGap(gap: TopicGap): void
+}
+
+/** A command of this server that is waiting for responses. */
+interface Call {
+  /** The members that may still respond. Undefined until the node has joined. */
+  waiting: Set<Member> | undefined
+  /** The next part that is expected from each instance; infinite after its last. */
+  readonly nextParts: Map<Member['instance'], number>
+  readonly onFrames: (frames: Frame[]) => void
+  readonly settle: (error?: Error) => void
+}
+
+/**
+ * Connects a node's namespaces to those of the other servers. All commands share one topic, which keeps them in order and
+ * makes namespaces free. Responses go to the caller only. It listens while it has a namespace, a call or a response.
+ */
+export class Channel {
+  reporter: Reporter
+  readonly #node: AdapterNode
+  readonly #name: string
+  /** Has no subscription, so that `disconnect` listeners can still emit after the server has closed. */
+  readonly #publisher: Topic
+  readonly #servers: Servers
+  readonly #receivers = new Map<string, Receiver>()
+  readonly #calls = new Map<number, Call>()
+  readonly #responses = new Map<string, Response>()
+  #stop: (() => void) | undefined
+  #hasJoined = false
+  #lastId = 0
+
+  constructor(node: AdapterNode, key: string, reporter: Reporter) {
+    this.reporter = reporter
+    this.#node = node
+    this.#name = `_hearsay_socket.io/${key}`
+    this.#publisher = node.topic(this.#name)
+    this.#servers = new Servers(node, this.#name)
+    void node.seedsTried.then(() => (this.#hasJoined = true))
+  }
+
+  add(nsp: string, receiver: Receiver, replaces: unknown): void {
+    const known = this.#receivers.get(nsp)
+    if (known !== undefined && known !== replaces)
+      throw badOption('another socket.io server uses this node with the same key: close it, or pass another key')
+    this.#open()
+    this.#receivers.set(nsp, receiver)
+  }
+
+  remove(nsp: string, receiver: Receiver): void {
+    if (this.#receivers.get(nsp) !== receiver) return
+    this.#receivers.delete(nsp)
+    for (const response of this.#responses.values()) if (response.nsp === nsp) response.end()
+    this.#closeIfIdle()
+  }
+
+  /** @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_NOT_PLAIN` */
+  publish(header: TopicHeader, frames?: readonly Frame[]): void {
+    this.#publisher.publish(encodeMessage(header, frames)).catch((error: Error) => this.report(error))
+  }
+
+  report(error: Error): void {
+    safely(() => this.reporter.onError(error))
+  }
+
+  /**
+   * Publishes a command, and resolves when each server has responded or is gone.
+   *
+   * @throws {HearsayError} Synchronously, as {@link publish} does.
+   */
+  call(command: Command, frames: readonly Frame[], timeoutMs: number, onFrames: Call['onFrames']): Promise<void> {
+    const info = { caller: this.#node.instance, id: ++this.#lastId, timeoutMs }
+    const payload = encodeMessage({ ...command, call: info }, frames)
+    return new Promise((resolve, reject) => {
+      this.#open()
+      const settle = (error?: Error): void => {
+        if (!this.#calls.delete(info.id)) return
+        clearTimeout(timer)
+        this.#closeIfIdle()
+        if (error === undefined) resolve()
+        else reject(error)
+      }
+      const call: Call = { waiting: undefined, nextParts: new Map(), onFrames, settle }
+      const timer = setTimeout(() => {
+        const names = call.waiting === undefined ? 'the seeds' : [...call.waiting].map(({ name }) => name).join(', ')
+        settle(new HearsayError('ERR_TIMEOUT', `timeout reached: no response from ${names} within ${timeoutMs} ms`))
+      }, timeoutMs)
+      this.#calls.set(info.id, call)
+      this.#publisher.publish(payload).then(() => this.#review(call), settle)
+      if (this.#hasJoined) this.#expect(call, info, false)
+      else void this.#node.seedsTried.then(() => this.#expect(call, info, true))
+    })
+  }
+
+  /** Makes a call wait for every member that is not known to have no server, so that a new server is counted. */
+  #expect(call: Call, info: CallInfo, isLate: boolean): void {
+    const waiting = (call.waiting = new Set<Member>())
+    for (const member of this.#servers.candidates()) {
+      const role = this.#servers.isServer(member)
+      if (role === false) continue
+      waiting.add(member)
+      if (role === true && !isLate) continue
+      void Promise.resolve(role).then((isServer) => {
+        if (!isServer) waiting.delete(member)
+        else if (waiting.has(member) && this.#calls.has(info.id))
+          this.publish({ type: 'remind', instance: member.instance as string, call: info })
+        this.#review(call)
+      })
+    }
+    if (isLate) this.#review(call)
+  }
+
+  #review(call: Call): void {
+    if (this.#node.isClosed) return call.settle(new HearsayError('ERR_CLOSED', 'the node was closed during the call'))
+    for (const member of call.waiting ?? []) {
+      const isDone = call.nextParts.get(member.instance) === Infinity
+      if (isDone || !this.#servers.isLive(member)) call.waiting?.delete(member)
+    }
+    if (call.waiting?.size === 0) call.settle()
+  }
+
+  #open(): void {
+    if (this.#stop !== undefined) return
+    const [node, controller] = [this.#node, new AbortController()]
+    const { signal } = controller
+    const removeHandler = node.handle(this.#name, (payload, { from }) => this.#onResponse(from, payload))
+    node
+      .topic(this.#name, { includeOwn: false, signal })
+      .on('message', (message) => this.#onMessage(message))
+      .on('gap', (gap) => this.#onGap(gap))
+    void this.#watchMembers(signal)
+    this.#announce('open')
+    this.#stop = () => {
+      this.#announce('close')
+      removeHandler()
+      controller.abort()
+      this.#servers.forget('all')
+    }
+  }
+
+  #closeIfIdle(): void {
+    if (this.#receivers.size + this.#calls.size + this.#responses.size > 0) return
+    this.#stop?.()
+    this.#stop = undefined
+  }
+
+  /** It can only fail if the node is leaving, which the other members learn anyway. */
+  #announce(type: 'open' | 'close'): void {
+    this.#publisher.publish(encodeMessage({ type, instance: this.#node.instance })).catch(() => {})
+  }
+
+  async #watchMembers(signal: AbortSignal): Promise<void> {
+    for await (const { type } of this.#node.events({ signal })) {
+      if (!['leave', 'fail', 'update', 'gap'].includes(type)) continue
+      this.#servers.forget('gone')
+      for (const call of this.#calls.values()) this.#review(call)
+    }
+    if (this.#node.isClosed) for (const call of this.#calls.values()) this.#review(call)
+  }
+
+  #onGap(gap: TopicGap): void {
+    if (gap.reason === 'lost') this.#servers.forget('all')
+    this.reporter.onGap(gap)
+  }
+
+  /** Reports a message that this server cannot read, as a gap. */
+  onUndecodable(from: string, error: unknown): void {
+    this.#onGap({ topic: this.#name, reason: 'undecodable', from, sequence: undefined, missed: 1, error })
+  }
+
+  #onMessage({ from, payload }: TopicMessage): void {
+    let message: { header: TopicHeader; frames: Frame[] }
+    try {
+      message = decodeMessage(payload)
+    } catch (error) {
+      return this.onUndecodable(from, error)
+    }
+    const { header, frames } = message
+    if ('call' in header && this.#responses.size >= MAX_RESPONSES)
+      return this.#onGap({ topic: this.#name, reason: 'slow', from, sequence: undefined, missed: 1 })
+    if ('nsp' in header) {
+      const receiver = this.#receivers.get(header.nsp)
+      const response = header.call && this.#respond(from, header.nsp, header.call)
+      if (receiver === undefined) response?.end()
+      else receiver.onCommand(header, frames, response, from)
+    } else if (header.type !== 'remind') this.#onAnnouncement(from, header.instance, header.type === 'open')
+    else if (header.instance === this.#node.instance && !this.#responses.has(keyOf(header.call)))
+      this.#respond(from, '', header.call).end()
+  }
+
+  #onAnnouncement(from: string, instance: string, isOpen: boolean): void {
+    this.#servers.onAnnouncement(from, instance, isOpen)
+    if (isOpen) return
+    for (const call of this.#calls.values()) {
+      call.nextParts.set(instance, Infinity)
+      this.#review(call)
+    }
+  }
+
+  #respond(to: string, nsp: string, { caller, id, timeoutMs }: CallInfo): Response {
+    const key = keyOf({ caller, id })
+    const isWanted = (): boolean => this.#responses.get(key) === response
+    const finish = (): void => {
+      clearTimeout(timer)
+      response.abandon()
+      if (isWanted()) this.#responses.delete(key)
+      this.#closeIfIdle()
+    }
+    const response: Response = new Response(
+      nsp,
+      { caller, id, instance: this.#node.instance },
+      async (part, isLast) => {
+        const isSent = await this.#servers.send(to, part, isWanted)
+        if (isLast || !isSent) finish()
+        return isSent
+      },
+    )
+    const timer = setTimeout(finish, Math.min(timeoutMs, MAX_RESPONSE_MS)).unref()
+    this.#responses.set(key, response)
+    return response
+  }
+
+  /** An empty payload only asks whether this node is a server. */
+  #onResponse(from: string, payload: Uint8Array): void {
+    if (payload.length === 0) return
+    const { header, frames } = decodeMessage<ResponseHeader>(payload)
+    const { caller, id, instance, part, isLast, error } = header
+    const call = caller === this.#node.instance ? this.#calls.get(id) : undefined
+    if (call === undefined || part !== (call.nextParts.get(instance) ?? 0)) return // too late, or a retry
+    call.nextParts.set(instance, isLast ? Infinity : part + 1)
+    try {
+      call.onFrames(frames)
+    } catch (cause) {
+      return call.settle(
+        new HearsayError('ERR_UNDECODABLE', `the response of ${from} is malformed: ${errorMessage(cause)}`),
+      )
+    }
+    if (error === undefined) this.#review(call)
+    else call.settle(new HearsayError(error.code as never, `${from} could not respond: ${error.message}`))
+  }
+}
+
+function keyOf({ caller, id }: CallId): string {
+  return `${caller}/${id}`
+}

@@ -1,0 +1,91 @@
+import type { Adapter } from 'socket.io-adapter'
+import { badOption, HearsayError } from '../../base/errors.ts'
+import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import { WarningRateLimiter } from '../../node/warning-rate-limiter.ts'
+import type { TopicGap } from '../../plugins/pubsub/index.ts'
+import { HearsayAdapter } from './adapter.ts'
+import { Channel } from './channel.ts'
+import type { Namespace } from './packet-codec.ts'
+import type { AdapterNode } from './servers.ts'
+
+export type { AdapterNode } from './servers.ts'
+
+/** Options for {@link createAdapter}. */
+export interface AdapterOptions {
+  /** Separates applications that share a cluster: 1 to 64 letters, digits and `._:/#-`. Default: `'socket.io'`. */
+  readonly key?: string | undefined
+  /**
+   * How long `fetchSockets()` and `serverSideEmitWithAck()` wait for the other servers, in milliseconds. `io.timeout()`
+   * overrides it for `fetchSockets()`. Default: 5000.
+   */
+  readonly requestsTimeout?: number | undefined
+  /** Called when this server's clients have missed, or may have missed, events. Default: a process warning. */
+  readonly onGap?: ((gap: TopicGap) => void) | undefined
+  /**
+   * Called with the errors that socket.io cannot pass to a caller, such as `ERR_CLOSED` for an event that was emitted after
+   * the node had closed. Default: a process warning.
+   */
+  readonly onError?: ((error: Error) => void) | undefined
+}
+
+/** By node and key, because a closed server's channel stays open until its last calls have finished. */
+const channels = new WeakMap<AdapterNode, Map<string, Channel>>()
+
+/**
+ * Creates a socket.io adapter that connects the servers of a hearsay cluster. It replaces `@socket.io/redis-adapter`.
+ *
+ * With it, `emit()` and the other methods that reach all servers throw `ERR_NOT_PLAIN` for a value that socket.io's parser
+ * cannot encode, and `ERR_TOO_LARGE` above 16 MiB. Nothing is sent in those cases.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if the node has `broadcasts: false`; `ERR_CLOSED`.
+ *   `io.adapter()` throws `ERR_UNSUPPORTED` if the server has `connectionStateRecovery`, and `ERR_BAD_OPTION` if another
+ *   server uses the same node and key.
+ * @example
+ * import { Server } from 'socket.io'
+ * import { createAdapter } from 'hearsay/socket.io'
+ *
+ * const io = new Server(3000, { adapter: createAdapter(node) })
+ * io.to('room 1').emit('hello', 'from any server')
+ */
+export function createAdapter(node: AdapterNode, options: AdapterOptions = {}): (nsp: unknown) => Adapter {
+  if (typeof (node as Partial<AdapterNode> | null | undefined)?.topic !== 'function')
+    throw badOption('the first argument of createAdapter() must be a node: await createNode()')
+  checkOptionTypes(options, {
+    key: ['string'],
+    requestsTimeout: ['number'],
+    onGap: ['function'],
+    onError: ['function'],
+  })
+  const { key = 'socket.io', requestsTimeout = 5000, onGap = warnOfGap, onError = warnOfError } = options
+  checkDelay('requestsTimeout', requestsTimeout)
+  if (!/^[\w.:/#-]{1,64}$/.test(key)) throw badOption('key must be 1 to 64 letters, digits and "._:/#-"')
+  const byKey = channels.get(node) ?? new Map<string, Channel>()
+  const channel = byKey.get(key) ?? new Channel(node, key, { onGap, onError })
+  channels.set(node, byKey.set(key, channel))
+
+  // not an arrow function, because socket.io calls it with `new`
+  return function (nsp) {
+    if ((nsp as Namespace).server._opts.connectionStateRecovery) {
+      const message = 'the hearsay adapter does not support connectionStateRecovery: remove that option'
+      throw new HearsayError('ERR_UNSUPPORTED', message)
+    }
+    const adapter = new HearsayAdapter(nsp as Namespace, channel, requestsTimeout)
+    channel.reporter = { onGap, onError }
+    return adapter
+  }
+}
+
+const warnings = new WarningRateLimiter(Date.now)
+
+function warnOfGap({ from, reason }: TopicGap): void {
+  const message = `clients may have missed events from ${from ?? 'another server'} (${reason}); see the option onGap`
+  warn('ERR_SOCKET_IO_GAP', message, from)
+}
+
+function warnOfError(error: Error): void {
+  warn((error as HearsayError).code, `an operation did not reach all servers: ${error.message}`)
+}
+
+function warn(code: string, message: string, peer?: string): void {
+  if (warnings.allows({ code, message, peer })) process.emitWarning(`socket.io: ${message}`, 'HearsayWarning', code)
+}

@@ -1,0 +1,95 @@
+import { type Frame, serialize } from './messages.ts'
+
+const ACK = 3
+
+/** A socket.io packet. */
+export interface Packet {
+  readonly type: number
+  readonly data: unknown[]
+  readonly id?: number
+  readonly nsp?: string
+}
+
+/** The parts of socket.io's `Socket` that the adapter uses. */
+export interface Socket {
+  readonly id: string
+  readonly handshake: { readonly sessionStore?: unknown }
+  readonly rooms: ReadonlySet<string>
+  readonly data: unknown
+  readonly acks: Map<number, unknown>
+}
+
+/** The parts of socket.io's `Namespace` that the adapter uses. */
+export interface Namespace {
+  readonly name: string
+  readonly adapter?: unknown
+  readonly sockets: ReadonlyMap<string, Socket>
+  readonly server: {
+    readonly encoder: { encode(packet: Packet): unknown[] }
+    readonly _parser: { readonly Decoder: new (options: object) => Decoder }
+    readonly _opts: { readonly connectionStateRecovery?: unknown }
+  }
+  _onServerSideEmit(args: unknown[]): void
+}
+
+interface Decoder {
+  on(event: 'decoded', listener: (packet: Packet) => void): void
+  add(frame: Frame): void
+}
+
+/** An event that was encoded once for the clients of all servers. Only `onAnyOutgoing` listeners need its data. */
+export class EncodedEvent implements Packet {
+  static readonly TYPE = 2
+  readonly type: number = EncodedEvent.TYPE
+  readonly frames: Frame[]
+  readonly #decode: () => unknown[]
+  #data: unknown[] | undefined
+
+  constructor(frames: Frame[], decode: () => unknown[]) {
+    this.frames = frames
+    this.#decode = decode
+  }
+
+  get data(): unknown[] {
+    return (this.#data ??= this.#decode())
+  }
+}
+
+/** Encodes with the server's own parser, so that a value reaches other servers and their clients as it reaches its own. */
+export class PacketCodec {
+  readonly #nsp: Namespace
+
+  constructor(nsp: Namespace) {
+    this.#nsp = nsp
+  }
+
+  /** The method of socket.io's `Encoder`. */
+  encode(packet: Packet): unknown[] {
+    return packet instanceof EncodedEvent ? packet.frames : this.#nsp.server.encoder.encode(packet)
+  }
+
+  /** @throws {HearsayError} `ERR_NOT_PLAIN` */
+  toFrames(packet: Packet): Frame[] {
+    return serialize(() => this.encode({ ...packet, nsp: this.#nsp.name }).map(toFrame))
+  }
+
+  /** Encodes a packet whose data is the value. @throws {HearsayError} `ERR_NOT_PLAIN` */
+  encodeValue(value: unknown): Frame[] {
+    return this.toFrames({ type: ACK, id: 0, data: value === undefined ? [] : [value] })
+  }
+
+  /** Returns the data of each packet. Throws if one is malformed. */
+  decode(frames: readonly Frame[]): unknown[][] {
+    const decoder = new this.#nsp.server._parser.Decoder({ maxAttachments: frames.length })
+    const packets: unknown[][] = []
+    decoder.on('decoded', ({ data }) => packets.push([...data]))
+    for (const frame of frames) decoder.add(frame)
+    return packets
+  }
+}
+
+function toFrame(piece: unknown): Frame {
+  if (typeof piece === 'string') return piece
+  if (ArrayBuffer.isView(piece)) return Buffer.from(piece.buffer, piece.byteOffset, piece.byteLength)
+  return Buffer.from(piece as ArrayBuffer) // throws for a Blob, which a server cannot send to its own clients either
+}

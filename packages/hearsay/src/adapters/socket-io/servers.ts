@@ -1,0 +1,74 @@
+import type { Member } from '../../node/api.ts'
+import type { BaseNode } from '../../node/base-node.ts'
+import type { PubSubApi } from '../../plugins/pubsub/index.ts'
+import type { RpcApi } from '../../plugins/rpc/index.ts'
+
+/** The parts of a node that the socket.io adapter uses. Every node has them. */
+export type AdapterNode = Pick<BaseNode, 'instance' | 'isClosed' | 'seedsTried' | 'member' | 'members'> &
+  Pick<PubSubApi, 'topic'> &
+  RpcApi & { events(options: { readonly signal: AbortSignal }): AsyncIterable<{ readonly type: string }> }
+
+const RETRY_MS = 200
+
+/** Knows which members run a socket.io server: those announce it on the topic, and the others are asked once. */
+export class Servers {
+  readonly #node: AdapterNode
+  readonly #method: string
+  readonly #roles = new Map<Member['instance'], boolean | Promise<boolean>>()
+
+  /** @param method - The request method that only servers handle. */
+  constructor(node: AdapterNode, method: string) {
+    this.#node = node
+    this.#method = method
+  }
+
+  /** Returns the other hearsay nodes that are running. */
+  candidates(): Member[] {
+    return this.#node.members().filter((member) => !member.self && member.instance !== undefined && isRunning(member))
+  }
+
+  isLive({ name, instance }: Pick<Member, 'name' | 'instance'>): boolean {
+    const member = this.#node.member(name)
+    return !this.#node.isClosed && member !== undefined && member.instance === instance && isRunning(member)
+  }
+
+  /** Returns whether a member is a server, or a promise if it has to be asked. */
+  isServer(member: Member): boolean | Promise<boolean> {
+    const known = this.#roles.get(member.instance)
+    if (known !== undefined) return known
+    const asked: Promise<boolean> = this.send(member.name, '', () => this.isLive(member)).then((isServer) => {
+      if (this.#roles.get(member.instance) === asked) this.#roles.set(member.instance, isServer)
+      return this.#roles.get(member.instance) === true || isServer // an announcement may have overtaken the response
+    })
+    this.#roles.set(member.instance, asked)
+    return asked
+  }
+
+  onAnnouncement(name: string, instance: string, isServer: boolean): void {
+    if (this.isLive({ name, instance })) this.#roles.set(instance, isServer)
+  }
+
+  /** Forgets the members that are gone, or all of them after announcements may have been missed. */
+  forget(which: 'gone' | 'all'): void {
+    const kept = new Set(which === 'all' ? [] : this.candidates().map(({ instance }) => instance))
+    for (const instance of this.#roles.keys()) if (!kept.has(instance)) this.#roles.delete(instance)
+  }
+
+  /** Sends a payload to a member, and retries while `isWanted`. Returns whether a server has received it. */
+  async send(name: string, payload: Uint8Array | string, isWanted: () => boolean): Promise<boolean> {
+    do {
+      try {
+        await this.#node.request(name, this.#method, payload)
+        return true
+      } catch (error) {
+        if (['ERR_NO_HANDLER', 'ERR_UNSUPPORTED', 'ERR_CLOSED'].includes((error as { code: string }).code)) break
+      }
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS).unref())
+    } while (isWanted())
+    return false
+  }
+}
+
+function isRunning({ status }: Member): boolean {
+  return status === 'alive' || status === 'suspect'
+}
