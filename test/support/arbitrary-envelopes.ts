@@ -2,6 +2,10 @@ import fc from 'fast-check'
 import { Addresses } from '../../packages/hearsay/src/codec/memberlist/addresses.ts'
 import { MsgpackWriter } from '../../packages/hearsay/src/codec/msgpack/writer.ts'
 import { RPC_PROTOCOL } from '../../packages/hearsay/src/plugins/rpc/protocol.ts'
+import {
+  INVALIDATION_PROTOCOL,
+  INVALIDATION_TAGS,
+} from '../../packages/hearsay/src/protocols/dissemination/invalidation/index.ts'
 import * as protocols from '../../packages/hearsay/src/protocols/index.ts'
 import {
   AGGREGATION_PROTOCOL,
@@ -55,6 +59,7 @@ export const BUILT_IN_PROTOCOLS: readonly Protocol[] = [
     .filter(([name, value]) => name.endsWith('_PROTOCOL') && typeof value === 'object')
     .map(([, protocol]) => protocol as Protocol),
   RPC_PROTOCOL,
+  INVALIDATION_PROTOCOL,
   CYCLON_PROTOCOL,
   STAR_PROTOCOL,
   EAGER_PUSH_PROTOCOL,
@@ -146,6 +151,11 @@ const deltaGroup = fc.record({
   base: uint,
   updates: few(fc.record({ key: topic, value: bytes, version: uint })),
 })
+const invalidations = few(
+  fc.record({ cache: topic, scope: fc.constantFrom('key', 'prefix', 'tag', 'all'), target: topic, isInRedis: flag }),
+)
+const invalidationBatch = { publisher: uint, sequence: uint, items: invalidations }
+const detour = fc.record({ peer, isSecondHop: flag })
 
 /** Generates every kind of message of the default plugins' protocols and of the lab's. */
 export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
@@ -254,6 +264,26 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(STORE_PROTOCOL, STORE_TAGS.unavailable, exchange),
   of(STORE_PROTOCOL, STORES_TAGS.hello, { ...sender, wantsReply: flag, settings: few(topic), peers }),
   of(STORE_PROTOCOL, STORES_TAGS.closed, { store: uint }),
+  of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.push, { id: uint, batch: fc.record(invalidationBatch), forward: peers }),
+  of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.push, {
+    id: uint,
+    batch: fc.record({ ...invalidationBatch, finalEpoch: uint, stopped: uint }),
+    forward: peers,
+  }),
+  of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.ack, { id: uint, reached: peers }),
+  of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.report, { id: uint, epoch: uint, detour }),
+  of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.report, {
+    id: uint,
+    epoch: uint,
+    settled: fc.record({ coordinator: uint, view: uint, at: uint }),
+  }),
+  of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.reply, { id: uint, coordinator: uint, clock: uint, detour }),
+  of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.reply, {
+    id: uint,
+    coordinator: uint,
+    clock: uint,
+    watermark: fc.record({ epoch: uint, ageMs: uint }),
+  }),
   of(HEARTBEAT_PROTOCOL, HEARTBEAT_TAGS.heartbeat, { instanceId: uint, sequence: uint }),
   of(CYCLON_PROTOCOL, CYCLON_TAGS.join, {}),
   of(CYCLON_PROTOCOL, CYCLON_TAGS.walk, { newcomer: peer, hops: uint }),

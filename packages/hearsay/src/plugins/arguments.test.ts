@@ -17,7 +17,7 @@ import {
   TopK,
 } from '../index.ts'
 import { virtualNetwork } from '../testing/index.ts'
-import { endpointState, gossipsub, relay, rumor } from './index.ts'
+import { cache, endpointState, gossipsub, relay, rumor } from './index.ts'
 
 /** A valid value of a parameter, and values that must be rejected. */
 interface Parameter {
@@ -155,6 +155,9 @@ gauge.set(1)
 b.handle('echo', (payload) => payload)
 await net.until(() => gauge.latest !== undefined, 60_000, 1000)
 const { alertmanager } = await net.createNode({ dialect: 'alertmanager' })
+const cacheNode = await net.createNode({ plugins: [cache()] })
+const CACHE_KEY = required(text('key', 'x'.repeat(2000), '\ud800'))
+const DURATION = number(1, 0, -1)
 
 /** The parameters of every public method that has any, by handle. The tests of topics cover their methods. */
 const API: readonly (readonly [string, object, Readonly<Record<string, readonly Parameter[]>>])[] = [
@@ -294,6 +297,32 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
   ['HyperLogLog', a.crdt('hll', HyperLogLog).value, { add: [PLAIN] }],
   ['DdSketch', a.crdt('sketch', DdSketch).value, { add: [required(number(1, 1e301))], quantile: [FRACTION] }],
   ['TopK', a.crdt('top', TopK).value, { add: [required(text('item')), AMOUNT], top: [required(number(1, -1))] }],
+  [
+    'the cache plugin',
+    { cache: cacheNode.cache },
+    {
+      cache: [
+        name('other'),
+        options({
+          ...{ ttlMs: DURATION, maxStaleMs: DURATION, loadTimeoutMs: DURATION, redisTimeoutMs: DURATION },
+          ...{ coalesce: text('local', 'text'), coalesceTimeoutMs: DURATION, codec: text('json', 'unknown') },
+          ...{ store: { valid: undefined, invalid: except() }, redis: { valid: undefined, invalid: except() } },
+        }),
+      ],
+    },
+  ],
+  [
+    'cache',
+    cacheNode.cache('cache'),
+    {
+      wrap: [CACHE_KEY, required(CALLBACK), options({ tags: STRINGS, ttlMs: DURATION, signal: SIGNAL })],
+      get: [required(text('key'))],
+      invalidate: [CACHE_KEY],
+      invalidatePrefix: [CACHE_KEY],
+      invalidateTag: [CACHE_KEY],
+      clear: [],
+    },
+  ],
   ['rumor', a.rumor, { publish: [required(PAYLOAD), ABORTABLE], messages: [options(STREAM)] }],
   [
     'gossipsub',

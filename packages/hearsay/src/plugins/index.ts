@@ -2,6 +2,20 @@
 
 // Optional plugins
 export {
+  cache,
+  type Cache,
+  type CacheApi,
+  type CacheEvents,
+  type CacheLoader,
+  type CacheOptions,
+  type CachePluginOptions,
+  type CachePluginStats,
+  type CacheRedis,
+  type CacheStats,
+  type CacheStore,
+  type WrapOptions,
+} from './cache/index.ts'
+export {
   endpointState,
   type EndpointChange,
   type EndpointState,

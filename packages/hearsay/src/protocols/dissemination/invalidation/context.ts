@@ -1,0 +1,21 @@
+import type { Env, PeerId } from '../../../core/env.ts'
+import type { MemberLocation, Peers } from '../../../core/ports.ts'
+import type { InvalidationEvent, InvalidationMessage } from './messages.ts'
+
+/** The kinds of the layer's timers. */
+export const TIMERS = { flush: 0, retry: 1, report: 2, detour: 3 } as const
+
+/** The environment of the invalidation layer. */
+export type InvalidationEnv = Env<InvalidationMessage, InvalidationEvent>
+
+/** What the invalidation layer needs to know about its node. */
+export interface InvalidationNode {
+  readonly instance: number
+  readonly peers: Peers & { instanceOf(peer: PeerId): number | undefined; locationOf(peer: PeerId): MemberLocation }
+  /** Returns a monotonic time in milliseconds that, unlike `Env.now`, advances while the node is paused. */
+  readonly clock: () => number
+  /** Returns whether the node is in a cluster. */
+  readonly isReady: () => boolean
+  /** How long a majority waits for a failed member, in milliseconds. */
+  readonly failedTimeoutMs: number
+}

@@ -1,0 +1,235 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import { randomFloat } from '../../../base/rng.ts'
+import type { PeerId } from '../../../core/env.ts'
+import type { RuntimeEvent } from '../../../core/event.ts'
+import type { Layer } from '../../../core/layer.ts'
+import type { MemberGoneEvent, MemberJoinedEvent, MemberView } from '../../../core/ports.ts'
+import { type InvalidationEnv, type InvalidationNode, TIMERS } from './context.ts'
+import {
+  type Batch,
+  type Invalidation,
+  type InvalidationMessage,
+  INVALIDATION_TAGS,
+  MAX_BATCH_ITEMS,
+} from './messages.ts'
+import { Multicast } from './multicast.ts'
+import { View, type ViewMember } from './view.ts'
+import { Watermark } from './watermark.ts'
+
+/** The first batch is sent at once, and further ones at this interval. */
+const BATCH_INTERVAL_MS = 20
+/** A batch is full at this many UTF-16 code units. */
+const BATCH_LENGTH = 16_384
+/** The most batches that a new node keeps for the members that it has yet to learn of. */
+const MAX_EARLY_BATCHES = 256
+/** The interval of reports. It grows with the cluster, so that the coordinator gets about 250 a second. */
+const REPORT_MS = { min: 1000, perMember: 4 }
+/** The coordinator probes one failed member at a time. */
+const PROBE_INTERVAL_MS = 2000
+
+/** Broadcasts invalidations, and tracks the time before which this node has missed none. */
+export class Invalidations implements Layer<InvalidationMessage> {
+  readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
+  readonly multicast: Multicast
+  readonly watermark: Watermark
+  readonly #env: InvalidationEnv
+  readonly #node: InvalidationNode
+  readonly #view: View
+  /** The failed members that may be running and invalidating behind a partition. */
+  readonly #failed = new Set<ViewMember & { readonly since: number; probedAt: number }>()
+  readonly #applied = new BoundedMap<string, true>(1024)
+  #queue: { readonly items: Invalidation[]; readonly since: number; length: number } | undefined
+  #flushedAt = Number.NEGATIVE_INFINITY
+  #sequence = 0
+  /** The batches from before this node was established, and the members that have not been sent them. */
+  #early: { readonly batch: Batch; readonly since: number }[] = []
+  readonly #newcomers = new Set<PeerId>()
+  #probedAt = Number.NEGATIVE_INFINITY
+  #hasLeft = false
+  #isComplete = false
+
+  constructor(env: InvalidationEnv, node: InvalidationNode) {
+    this.#env = env
+    this.#node = node
+    this.#view = new View(node.instance)
+    this.multicast = new Multicast(env, node)
+    this.watermark = new Watermark(env, node, this.#view, () =>
+      this.#hasLeft || this.#failed.size > 0 || !node.isReady() ? undefined : (this.#pendingSince() ?? node.clock()),
+    )
+  }
+
+  /** The names of the failed members that keep the watermark from advancing. */
+  get failed(): string[] {
+    return [...this.#failed].map(({ name }) => name)
+  }
+
+  /** Whether a member has yet to acknowledge a batch of this node. */
+  get isPending(): boolean {
+    return this.#pendingSince() !== undefined
+  }
+
+  /** The caches with invalidations that a member has not acknowledged. */
+  get unconfirmed(): Set<string> {
+    const batches = [...this.multicast.pending].map(({ batch }) => batch)
+    return new Set([...batches, this.#queue].flatMap((batch) => batch?.items.map(({ cache }) => cache) ?? []))
+  }
+
+  get hasLeft(): boolean {
+    return this.#hasLeft
+  }
+
+  start(): void {
+    this.#env.setTimer(REPORT_MS.min * randomFloat(() => this.#env.random()), TIMERS.report, 0)
+  }
+
+  /** Queues an invalidation for all other members. */
+  publish(item: Invalidation): void {
+    if (this.#queue === undefined) {
+      this.#queue = { items: [], since: this.#node.clock(), length: 0 }
+      this.#env.setTimer(Math.max(0, this.#flushedAt + BATCH_INTERVAL_MS - this.#env.now()), TIMERS.flush, 0)
+    }
+    this.#queue.length += item.cache.length + item.target.length
+    if (this.#queue.items.push(item) === MAX_BATCH_ITEMS || this.#queue.length >= BATCH_LENGTH) this.#flush()
+  }
+
+  /** Stops reporting. If nothing is pending, it tells the members that they need not clear their caches. */
+  leave(isComplete: boolean): void {
+    this.#hasLeft = true
+    this.#isComplete = isComplete && !this.isPending
+    if (this.#isComplete) this.#sendFinal(this.#view.members.keys())
+  }
+
+  /** Stops waiting for a failed member that has been removed from the cluster. */
+  onRemoved(name: string): void {
+    this.#release((member) => member.name === name)
+  }
+
+  /** Stops waiting, on all members, for a failed member whose process is not running. */
+  onRefused(peer: PeerId): void {
+    for (const member of this.#failed) {
+      if (member.peer !== peer) continue
+      this.#send(this.#batch({ items: [], stopped: member.instance }), this.#node.clock(), this.#view.members.keys())
+      this.#release((other) => other === member)
+    }
+  }
+
+  onMessage(from: PeerId, message: InvalidationMessage): void {
+    if (message.tag === INVALIDATION_TAGS.push) {
+      this.#apply(message.batch)
+      this.multicast.onPush(from, message)
+    } else if (message.tag === INVALIDATION_TAGS.ack) this.multicast.onAck(from, message)
+    else this.watermark.onMessage(from, message)
+  }
+
+  onTimer(kind: number, key: number): void {
+    if (kind === TIMERS.flush) this.#flush()
+    else if (kind === TIMERS.retry) this.multicast.onTimer(key)
+    else if (kind === TIMERS.detour) this.watermark.onDetourTimer(key)
+    else if (!this.#hasLeft) {
+      if (this.#failed.size > 0) this.#checkFailed()
+      this.watermark.report()
+      if (this.watermark.isEstablished && this.#newcomers.size === 0) this.#early = []
+      this.#env.setTimer(Math.max(REPORT_MS.min, REPORT_MS.perMember * this.#view.members.size), TIMERS.report, 0)
+    }
+  }
+
+  onEvent(event: MemberJoinedEvent | MemberGoneEvent | RuntimeEvent): void {
+    if (event.type === 'member-joined') this.#onJoined(event.member)
+    else if (event.type === 'member-gone') this.#onGone(event.member)
+  }
+
+  #onGone(member: MemberView): void {
+    const known = this.#view.members.get(member.peer)
+    if (known === undefined) return this.multicast.forget(member.peer)
+    this.#remove(known)
+    if (member.state !== 'left' && !known.isStopped)
+      this.#failed.add({ ...known, since: this.#env.now(), probedAt: Number.NEGATIVE_INFINITY })
+    // A member that left may not have known a new node, and so have sent it no final batch.
+    else if (this.watermark.isEstablished || known.isStopped) this.watermark.declareGap()
+    else this.#env.emit({ type: 'gap', isFirst: true })
+  }
+
+  #onJoined({ peer, node: name }: MemberView): void {
+    this.#release((member) => member.name === name || member.peer === peer)
+    this.#view.add(peer, name, this.#node.peers.instanceOf(peer) ?? 0)
+    if (this.#early.length > 0 && this.#newcomers.add(peer).size === 1) this.#env.setTimer(0, TIMERS.flush, 0)
+    if (this.#isComplete && this.#newcomers.size === 0) this.#sendFinal([peer])
+  }
+
+  #remove(member: ViewMember): void {
+    this.#view.remove(member)
+    this.#newcomers.delete(member.peer)
+    this.multicast.forget(member.peer)
+  }
+
+  #apply({ publisher, sequence, items, finalEpoch, stopped }: Batch): void {
+    const version = `${publisher}.${sequence}`
+    if (this.#applied.has(version)) return
+    this.#applied.set(version, true)
+    if (items.length > 0) this.#env.emit({ type: 'invalidated', items })
+    if (finalEpoch === undefined && stopped === undefined) return
+    this.#release(({ instance }) => instance === (stopped ?? publisher))
+    const member = [...this.#view.members.values()].find(({ instance }) => instance === (stopped ?? publisher))
+    if (member === undefined) return
+    if (stopped !== undefined) return void (member.isStopped = true)
+    this.#remove(member)
+    const { epoch, isEstablished } = this.watermark
+    if (!isEstablished) this.#env.emit({ type: 'gap', isFirst: true })
+    else if (finalEpoch !== 0 && finalEpoch !== epoch) this.watermark.declareGap()
+  }
+
+  #flush(): void {
+    if (this.#newcomers.size > 0) for (const { batch, since } of this.#early) this.#send(batch, since, this.#newcomers)
+    this.#newcomers.clear()
+    if (this.#queue === undefined) return
+    const { items, since } = this.#queue
+    const batch = this.#batch({ items })
+    this.#queue = undefined
+    this.#flushedAt = this.#env.now()
+    this.#send(batch, since, this.#view.members.keys())
+    if (this.watermark.isEstablished || this.#early.length > MAX_EARLY_BATCHES) return
+    // With an epoch of its own, this node makes any cluster that it meets clear its caches.
+    if (this.#early.push({ batch, since }) > MAX_EARLY_BATCHES) this.watermark.declareGap()
+  }
+
+  #batch(fields: Omit<Batch, 'publisher' | 'sequence'>): Batch {
+    return { ...fields, publisher: this.#node.instance, sequence: ++this.#sequence }
+  }
+
+  #send(batch: Batch, since: number, members: Iterable<PeerId>): void {
+    if (!this.multicast.publish(batch, since, members)) this.watermark.declareGap()
+  }
+
+  #sendFinal(members: Iterable<PeerId>): void {
+    this.#send(this.#batch({ items: [], finalEpoch: this.watermark.epoch }), this.#node.clock(), members)
+  }
+
+  #pendingSince(): number | undefined {
+    let since = (this.#newcomers.size > 0 ? this.#early[0] : this.#queue)?.since
+    for (const delivery of this.multicast.pending) since = Math.min(since ?? delivery.since, delivery.since)
+    return since
+  }
+
+  /** Either side may have invalidated without the other, so the end of the wait is a gap. */
+  #release(matches: (member: ViewMember) => boolean): void {
+    const before = this.#failed.size
+    for (const member of this.#failed) if (matches(member)) this.#failed.delete(member)
+    if (this.#failed.size < before) this.watermark.declareGap()
+  }
+
+  #checkFailed(): void {
+    const now = this.#env.now()
+    if (this.#view.members.size >= this.#failed.size) {
+      const expired = new Set<ViewMember>(
+        [...this.#failed].filter(({ since }) => now - since >= this.#node.failedTimeoutMs),
+      )
+      for (const { name } of expired) this.#env.emit({ type: 'expired', name })
+      this.#release((member) => expired.has(member))
+    }
+    if (this.#failed.size === 0 || now - this.#probedAt < PROBE_INTERVAL_MS || this.watermark.coordinator !== undefined)
+      return
+    const next = [...this.#failed].reduce((a, b) => (b.probedAt < a.probedAt ? b : a))
+    next.probedAt = this.#probedAt = now
+    this.#env.emit({ type: 'probe', peer: next.peer })
+  }
+}

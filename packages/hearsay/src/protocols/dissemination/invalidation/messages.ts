@@ -1,0 +1,134 @@
+import type { PeerId } from '../../../core/env.ts'
+import { type Field, FLAG, list, optional, PEER, record, TEXT, UINT } from '../../../core/fields.ts'
+import type { Protocol } from '../../../core/protocol.ts'
+import { WireError } from '../../../core/wire-error.ts'
+
+/** What an invalidation applies to. The position is the number on the wire. */
+export const SCOPES = ['key', 'prefix', 'tag', 'all'] as const
+/** The most invalidations in a batch. */
+export const MAX_BATCH_ITEMS = 1024
+const MAX_PEERS = 65_536
+
+/** One invalidation in one cache. */
+export interface Invalidation {
+  readonly cache: string
+  readonly scope: (typeof SCOPES)[number]
+  /** The key, prefix or tag. Empty for the scope `all`. */
+  readonly target: string
+  /** Whether its publisher has applied it to the second level. */
+  readonly isInRedis: boolean
+}
+
+/** The invalidations that a node sends together. The publisher's instance id and sequence number are their version. */
+export interface Batch {
+  readonly publisher: number
+  readonly sequence: number
+  readonly items: readonly Invalidation[]
+  /** The publisher is leaving with this epoch, and all members have acknowledged its invalidations. */
+  readonly finalEpoch?: number | undefined
+  /** An instance whose address has refused a connection. */
+  readonly stopped?: number | undefined
+}
+
+/** Sends a message through another member. `peer` is the destination on the first hop, and the source on the second. */
+export interface Detour {
+  readonly peer: PeerId
+  readonly isSecondHop: boolean
+}
+
+/** The tags of the invalidation messages. */
+export const INVALIDATION_TAGS = { push: 0, ack: 1, report: 2, reply: 3 } as const
+
+/** Asks the recipient to apply a batch, and to pass it on to `forward`. */
+export interface Push {
+  readonly tag: typeof INVALIDATION_TAGS.push
+  readonly id: number
+  readonly batch: Batch
+  readonly forward: readonly PeerId[]
+}
+
+/** The sender and `reached` have applied the batch of the push `id`. */
+export interface Ack {
+  readonly tag: typeof INVALIDATION_TAGS.ack
+  readonly id: number
+  readonly reached: readonly PeerId[]
+}
+
+/** A member's periodic message to the coordinator. */
+export interface Report {
+  readonly tag: typeof INVALIDATION_TAGS.report
+  readonly id: number
+  readonly epoch: number
+  /**
+   * All members of the view with the digest `view` have applied what the sender published before the time `at`, on the
+   * clock of the instance `coordinator`.
+   */
+  readonly settled?: { readonly coordinator: number; readonly view: number; readonly at: number } | undefined
+  readonly detour?: Detour | undefined
+}
+
+/** The coordinator's response to a report. */
+export interface Reply {
+  readonly tag: typeof INVALIDATION_TAGS.reply
+  readonly id: number
+  readonly coordinator: number
+  readonly clock: number
+  /** The recipient has applied every invalidation that is older than `ageMs`, provided that it has this epoch. */
+  readonly watermark?: { readonly epoch: number; readonly ageMs: number } | undefined
+  readonly detour?: Detour | undefined
+}
+
+/** A message of the invalidation protocol. */
+export type InvalidationMessage = Push | Ack | Report | Reply
+
+/** The events of the invalidation layer. */
+export type InvalidationEvent =
+  | { readonly type: 'invalidated'; readonly items: readonly Invalidation[] }
+  /** This node may have missed invalidations. `isFirst` means that it is only because it has just joined. */
+  | { readonly type: 'gap'; readonly isFirst: boolean }
+  /** This node has stopped waiting for a failed member. */
+  | { readonly type: 'expired'; readonly name: string }
+  /** Asks the plugin to find out whether a failed member's address refuses connections. */
+  | { readonly type: 'probe'; readonly peer: PeerId }
+  | { readonly type: 'overloaded' }
+
+const SCOPE: Field<Invalidation['scope']> = {
+  write: (sink, scope) => sink.byte(SCOPES.indexOf(scope)),
+  read(reader) {
+    const scope = SCOPES[reader.byte()]
+    if (scope === undefined) throw new WireError('ERR_BAD_PACKET', 'unknown scope of an invalidation')
+    return scope
+  },
+}
+const ITEM = record<Invalidation>({ cache: TEXT, scope: SCOPE, target: TEXT, isInRedis: FLAG })
+const BATCH = record<Batch>({
+  publisher: UINT,
+  sequence: UINT,
+  items: list(ITEM, MAX_BATCH_ITEMS),
+  finalEpoch: optional(UINT),
+  stopped: optional(UINT),
+})
+const SETTLED = optional(record({ coordinator: UINT, view: UINT, at: UINT }))
+const WATERMARK = optional(record({ epoch: UINT, ageMs: UINT }))
+const DETOUR = optional(record<Detour>({ peer: PEER, isSecondHop: FLAG }))
+
+/** Cache invalidation: acknowledged broadcasts, and a watermark below which no member has missed one. */
+export const INVALIDATION_PROTOCOL: Protocol<InvalidationMessage, InvalidationEvent> = {
+  name: 'invalidation',
+  id: 38,
+  version: 1,
+  tags: INVALIDATION_TAGS,
+  codecs: {
+    [INVALIDATION_TAGS.push]: record({ id: UINT, batch: BATCH, forward: list(PEER, MAX_PEERS) }),
+    [INVALIDATION_TAGS.ack]: record({ id: UINT, reached: list(PEER, MAX_PEERS) }),
+    [INVALIDATION_TAGS.report]: record({ id: UINT, epoch: UINT, settled: SETTLED, detour: DETOUR }),
+    [INVALIDATION_TAGS.reply]: record({
+      id: UINT,
+      coordinator: UINT,
+      clock: UINT,
+      watermark: WATERMARK,
+      detour: DETOUR,
+    }),
+  },
+  maxMessageBytes: 262_144,
+}

@@ -1,0 +1,55 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import type { PeerId } from '../../../core/env.ts'
+
+const DIGEST_MODULUS = 0x1_0000_0000_0000
+
+/** Another member, as the invalidation layer knows it. */
+export interface ViewMember {
+  readonly peer: PeerId
+  readonly name: string
+  readonly instance: number
+  /** The first revision of the view that has the member. */
+  readonly revision: number
+  /** Whether its address has refused a connection. */
+  isStopped: boolean
+  /** On the coordinator: the member's latest valid report, with the revision of the view that it refers to. */
+  settled?: { readonly at: number; readonly revision: number }
+}
+
+/** The members that must acknowledge this node's invalidations, and a digest by which two nodes compare their views. */
+export class View {
+  readonly members: Map<PeerId, ViewMember> = new Map()
+  readonly #revisions = new BoundedMap<number, number>(64)
+  #revision = 0
+  #digest: number
+
+  constructor(instance: number) {
+    this.#digest = instance % DIGEST_MODULUS
+  }
+
+  /** The sum of the instance ids, including this node's. */
+  get digest(): number {
+    return this.#digest
+  }
+
+  /** Returns the latest revision that had a digest, if it is recent. */
+  revisionOf(digest: number): number | undefined {
+    return this.#revisions.get(digest)
+  }
+
+  add(peer: PeerId, name: string, instance: number): void {
+    this.#change(instance % DIGEST_MODULUS)
+    this.members.set(peer, { peer, name, instance, revision: this.#revision, isStopped: false })
+  }
+
+  remove({ peer, instance }: ViewMember): void {
+    this.#change(DIGEST_MODULUS - (instance % DIGEST_MODULUS))
+    this.members.delete(peer)
+  }
+
+  #change(summand: number): void {
+    this.#digest = (this.#digest + summand) % DIGEST_MODULUS
+    this.#revisions.delete(this.#digest)
+    this.#revisions.set(this.#digest, ++this.#revision)
+  }
+}

@@ -1,0 +1,156 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import { randomUint48 } from '../../../base/rng.ts'
+import type { PeerId } from '../../../core/env.ts'
+import { type InvalidationEnv, type InvalidationNode, TIMERS } from './context.ts'
+import { INVALIDATION_TAGS, type Reply, type Report } from './messages.ts'
+import type { View } from './view.ts'
+
+/** A report without a reply is repeated through another member after this time. */
+const DETOUR_AFTER_MS = 400
+
+/**
+ * Establishes a time before which this node has missed no invalidation. Each member reports to the one with the lowest
+ * instance id, which replies with the minimum of all reports. See the README for why that is safe.
+ */
+export class Watermark {
+  readonly #env: InvalidationEnv
+  readonly #node: InvalidationNode
+  readonly #view: View
+  readonly #settledAt: () => number | undefined
+  /** The epochs that the current one replaces. */
+  readonly #covered = new BoundedMap<number, true>(4096)
+  /** The reports since the last gap, with the time at which each was sent. */
+  #sentAt = new BoundedMap<number, number>(4)
+  #lastId: number
+  #unanswered: { readonly to: PeerId; readonly report: Report } | undefined
+  /** Adding `offset` to this node's clock gives a lower bound of the coordinator's. */
+  #clock: { readonly coordinator: number; readonly offset: number } | undefined
+  /** The watermark, on `InvalidationNode.clock`. */
+  time: number = Number.NEGATIVE_INFINITY
+  /** A random number that changes with each gap. It is 0 at first. */
+  epoch = 0
+  /** Whether all members have known this node at some time. */
+  isEstablished = false
+
+  /** @param settledAt - Returns the time before which the view has all of this node's invalidations, if it can tell. */
+  constructor(env: InvalidationEnv, node: InvalidationNode, view: View, settledAt: () => number | undefined) {
+    this.#env = env
+    this.#node = node
+    this.#view = view
+    this.#settledAt = settledAt
+    this.#lastId = env.random()
+  }
+
+  /** The coordinator, or `undefined` if it is this node. */
+  get coordinator(): PeerId | undefined {
+    let lowest: { readonly instance: number; readonly peer?: PeerId } = this.#node
+    for (const member of this.#view.members.values()) if (member.instance < lowest.instance) lowest = member
+    return lowest.peer
+  }
+
+  /** Makes every member drop its entries before its watermark passes this moment. */
+  declareGap(): void {
+    this.#setEpoch(this.#newEpoch(), false)
+  }
+
+  report(): void {
+    const to = this.coordinator
+    const now = this.#node.clock()
+    const at = this.#settledAt()
+    if (to === undefined) {
+      if (this.#view.members.size > 0) this.#confirm(now, this.#minimum(0))
+      else if (at !== undefined) this.time = now
+      return
+    }
+    const clock = this.#clock
+    const settled =
+      at === undefined || clock === undefined
+        ? undefined
+        : { coordinator: clock.coordinator, view: this.#view.digest, at: Math.max(0, Math.floor(at + clock.offset)) }
+    const report: Report = { tag: INVALIDATION_TAGS.report, id: ++this.#lastId, epoch: this.epoch, settled }
+    this.#sentAt.set(report.id, now)
+    this.#unanswered = { to, report }
+    this.#env.send(to, report, 'datagram')
+    this.#env.setTimer(DETOUR_AFTER_MS, TIMERS.detour, report.id % 256)
+  }
+
+  onDetourTimer(key: number): void {
+    if (this.#unanswered === undefined || this.#unanswered.report.id % 256 !== key) return
+    const { to, report } = this.#unanswered
+    const via = this.#node.peers.sample(2).find((peer) => peer !== to)
+    if (!this.#node.peers.includes(to)) return
+    if (via === undefined) this.#env.send(to, report, 'datagram')
+    else this.#env.send(via, { ...report, detour: { peer: to, isSecondHop: false } }, 'datagram')
+  }
+
+  onMessage(from: PeerId, message: Report | Reply): void {
+    const { detour } = message
+    if (detour?.isSecondHop === false) {
+      if (this.#node.peers.includes(detour.peer))
+        this.#env.send(detour.peer, { ...message, detour: { peer: from, isSecondHop: true } }, 'datagram')
+    } else if (message.tag === INVALIDATION_TAGS.report) this.#onReport(from, message)
+    else this.#onReply(message)
+  }
+
+  #onReport(from: PeerId, { id, epoch, settled, detour }: Report): void {
+    const member = this.#view.members.get(detour?.peer ?? from)
+    if (member === undefined) return
+    const coordinator = this.#node.instance
+    const now = this.#node.clock()
+    const revision = settled?.coordinator === coordinator ? this.#view.revisionOf(settled.view) : undefined
+    let watermark: Reply['watermark']
+    if (settled !== undefined && revision !== undefined) {
+      member.settled = { at: Math.min(settled.at, now), revision }
+      if (epoch !== 0 && epoch !== this.epoch && !this.#covered.has(epoch)) {
+        this.#setEpoch(this.epoch === 0 ? epoch : this.#newEpoch(), this.epoch === 0)
+        this.#covered.set(epoch, true)
+      }
+      watermark = this.#minimum(member.revision)
+    }
+    const back = detour && { peer: detour.peer, isSecondHop: false }
+    const reply = { tag: INVALIDATION_TAGS.reply, id, coordinator, clock: Math.floor(now), watermark, detour: back }
+    this.#env.send(from, reply, 'datagram')
+  }
+
+  #onReply({ id, coordinator, clock, watermark }: Reply): void {
+    const sentAt = this.#sentAt.get(id)
+    if (sentAt === undefined) return
+    for (const earlier of [...this.#sentAt.keys()]) if (earlier <= id) this.#sentAt.delete(earlier)
+    if (this.#unanswered?.report.id === id) this.#unanswered = undefined
+    const isNew = this.#clock?.coordinator !== coordinator
+    this.#clock = { coordinator, offset: clock - this.#node.clock() }
+    this.#confirm(sentAt, watermark)
+    if (isNew) this.report()
+  }
+
+  /** Returns the watermark for a member that has been in the view since a revision, if every report includes it. */
+  #minimum(revision: number): Reply['watermark'] {
+    let at = this.#settledAt()
+    if (at === undefined) return undefined
+    for (const { settled } of this.#view.members.values()) {
+      if (settled === undefined || settled.revision < revision) return undefined
+      at = Math.min(at, settled.at)
+    }
+    if (this.epoch === 0) this.#setEpoch(this.#newEpoch(), true)
+    return { epoch: this.epoch, ageMs: Math.ceil(this.#node.clock() - at) }
+  }
+
+  #confirm(askedAt: number, watermark: Reply['watermark']): void {
+    if (watermark === undefined) return
+    const isChanged = watermark.epoch !== this.epoch
+    if (isChanged || !this.isEstablished) this.#setEpoch(watermark.epoch, !isChanged || this.epoch === 0)
+    this.isEstablished = true
+    this.time = Math.max(this.time, askedAt - watermark.ageMs)
+  }
+
+  #setEpoch(epoch: number, isFirst: boolean): void {
+    this.#covered.set(this.epoch, true)
+    this.epoch = epoch
+    this.#sentAt = new BoundedMap(4) // a reply to an earlier report would bring the old epoch back
+    this.#env.emit({ type: 'gap', isFirst })
+  }
+
+  #newEpoch(): number {
+    return 1 + randomUint48(() => this.#env.random())
+  }
+}
