@@ -51,6 +51,27 @@ export {
   type RelayStats,
 } from './relay/index.ts'
 export {
+  ring,
+  type BalanceOptions,
+  type Ring,
+  type RingApi,
+  type RingChange,
+  type RingEvents,
+  type RingMember,
+  type RingOptions,
+  type RingRequestOptions,
+  type RingState,
+  type RingStats,
+} from './ring/index.ts'
+export {
+  singleton,
+  type Singleton,
+  type SingletonApi,
+  type SingletonEvents,
+  type SingletonOptions,
+  type SingletonTask,
+} from './singleton/index.ts'
+export {
   rumor,
   type ReceivedRumor,
   type RumorApi,

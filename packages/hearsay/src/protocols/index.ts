@@ -226,3 +226,6 @@ export { PUBSUB_PROTOCOL } from './dissemination/pubsub/protocol.ts'
 export { ANNOUNCE_PROTOCOL, BATCH_PROTOCOL, STEM_PROTOCOL } from './dissemination/relay/protocol.ts'
 export { RUMOR_PROTOCOL } from './dissemination/rumor/protocol.ts'
 export { ENDPOINT_PROTOCOL } from './membership/endpoint-state/protocol.ts'
+
+// Sharding
+export { RING_PROTOCOL } from './sharding/protocol.ts'

@@ -8,7 +8,7 @@ export interface RingApi {
   /**
    * Joins a ring, which divides keys among the members that have joined it.
    *
-   * @param name - 1 to 100 bytes of UTF-8.
+   * @param name - 1 to 128 bytes of UTF-8.
    * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option, or if this node already has the ring open;
    *   `ERR_CLOSED`.
    * @example
@@ -34,8 +34,8 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   readonly state?: RingState<State> | undefined
   /**
    * Combines two states of one key. That is needed after a partition, a long pause or a handoff timeout, when two members
-   * have served the key. It may be called again with a state that it has already merged. Default: keep the state of the
-   * member that served the key last, and emit the warning `ERR_HANDOFF_CONFLICT`.
+   * have served the key. It may be called again with a state that it has already merged. Default: keep the local state
+   * if this node is serving the key, and otherwise the received one, and emit the warning `ERR_HANDOFF_CONFLICT`.
    */
   readonly merge?: ((local: State, received: State, key: string) => State) | undefined
   /** This node's share of the keys relative to other members, from 0 to 1,000,000. With 0 it only sends requests. Default: 1. */
@@ -66,7 +66,10 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
 export interface RingState<State> {
   /** Returns the keys that have state on this node. It is called after each change that may move keys away. */
   keys(): Iterable<string>
-  /** Returns the state of a key, or `undefined` if there is nothing to send. It can have up to 15 MiB, encoded. */
+  /**
+   * Returns the state of a key, at most 15 MiB when encoded, or `undefined` if there is nothing to send. The new owner
+   * calls it too, before `set`, to detect a conflict.
+   */
   get(key: string): State | undefined | Promise<State | undefined>
   /** Installs the state of a key. It may return a promise. */
   set(key: string, state: State): unknown
@@ -206,4 +209,6 @@ export interface RingStats {
   readonly keysToSend: number
   /** The handoffs that this node stopped waiting for. */
   readonly handoffTimeouts: number
+  /** The keys for which this node received a second, different state. */
+  readonly conflicts: number
 }

@@ -170,7 +170,7 @@ export class Ownership {
     if (at >= this.#timerAt) return
     env.clearTimer(this.#timer)
     this.#timerAt = at
-    this.#timer = env.setTimer(Math.max(0, delayMs), 0, this.#timerKey)
+    this.#timer = env.setTimer(Math.max(0, Math.ceil(delayMs)), 0, this.#timerKey)
   }
 
   /**
@@ -179,7 +179,7 @@ export class Ownership {
    */
   flush(held: readonly number[]): void {
     const now = this.#context.env.now()
-    const owners = [...this.#peers.values()].filter((peer) => (peer.candidate?.weight ?? 0) > 0)
+    const members = [...this.#peers.values()].filter((peer) => peer.candidate !== undefined)
     for (const peer of this.#peers.values()) {
       const { candidate: rival } = peer
       const heldForPeer = rival === undefined ? [] : held.filter((shard) => outranks(rival, this.#self, shard))
@@ -197,7 +197,7 @@ export class Ownership {
         weight: this.#self.weight,
         claims: [...this.#self.claims].map(([shard, generation]) => ({ shard, generation })),
         held: heldForPeer,
-        members: owners.filter((other) => other !== peer).map(({ instance, version }) => ({ instance, version })),
+        members: members.filter((other) => other !== peer).map(({ instance, version }) => ({ instance, version })),
         wantsReply,
       })
     }

@@ -35,7 +35,7 @@ export interface RingStatus {
   /** The receiver's version, as the sender knows it. */
   readonly seen: number
   readonly held: readonly number[]
-  /** The other owners that the sender knows, and may have handed keys to. */
+  /** The other members of the ring that the sender knows, and may have handed keys to. */
   readonly members: readonly MemberVersion[]
   readonly wantsReply: boolean
 }

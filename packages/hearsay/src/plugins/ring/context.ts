@@ -1,0 +1,20 @@
+import type { Host } from '../../host/host.ts'
+import type { Ownership } from '../../protocols/sharding/ownership.ts'
+import type { RpcApi } from '../rpc/api.ts'
+import type { RingStats } from './api.ts'
+import type { RingSettings } from './options.ts'
+
+type Counter = Exclude<keyof RingStats, 'name' | 'owners' | 'weight' | 'waiting' | 'keysToSend'>
+
+/** What the parts of one open ring share. */
+export interface RingContext {
+  readonly settings: RingSettings
+  readonly host: Host
+  readonly ownership: Ownership
+  readonly counters: Record<Counter, number>
+  readonly call: RpcApi['request']
+  /** Wraps every call that changes the ownership. */
+  readonly run: <T>(action: () => T) => T
+  /** Emits a warning about this ring. */
+  readonly warn: (code: string, message: string) => void
+}

@@ -1,0 +1,202 @@
+import { errorMessage, HearsayError } from '../../base/errors.ts'
+import { shardOf } from '../../protocols/sharding/placement.ts'
+import type { RingState } from './api.ts'
+import type { RingContext } from './context.ts'
+import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin, withTimeout } from './handoff.ts'
+import type { Holds } from './holds.ts'
+import { checkKey, encode, METHODS, writerFor } from './wire.ts'
+
+const MAX_BATCH_BYTES = 1024 * 1024
+/** The backoff after a member has refused a batch or could not be reached, and the delay after a hook has failed. */
+const MIN_BACKOFF_MS = 10
+const MAX_BACKOFF_MS = 500
+
+/** The states that travel in one call. */
+interface Batch {
+  readonly states: KeyState[]
+  bytes: number
+  isSent: boolean
+  readonly outcomes: Promise<Uint8Array>
+}
+
+/**
+ * Hands the keys that this node no longer owns to their owners. Each owner has its own queue and gets one batch at a time.
+ * A key that is large, or whose hooks are slow, leaves its batch and travels alone, so that it delays no other key.
+ */
+export class HandoffSender {
+  readonly #ring: RingContext
+  readonly #holds: Holds
+  readonly #onProgress: () => void
+  /** The shard of each key that has work or state here, but another owner. */
+  readonly #outgoing = new Map<string, number>()
+  /** The keys between `get` and `delete`. They must not be served or installed, even if this node owns them again. */
+  readonly #sending = new Set<string>()
+  readonly #queues = new Map<string, Set<string>>()
+  readonly #cancelEvictions = new Map<string, () => void>()
+  #isClosed = false
+
+  constructor(ring: RingContext, holds: Holds, onProgress: () => void) {
+    this.#ring = ring
+    this.#holds = holds
+    this.#onProgress = onProgress
+  }
+
+  /** The keys that remain to be handed over, with their shards. */
+  get outgoing(): ReadonlyMap<string, number> {
+    return this.#outgoing
+  }
+
+  /** Whether an outgoing key is still being worked on or sent. */
+  get isBusy(): boolean {
+    return this.#sending.size > 0 || [...this.#holds.keys()].some((key) => this.#outgoing.has(key))
+  }
+
+  isSending(key: string): boolean {
+    return this.#sending.has(key)
+  }
+
+  /** Finds the keys to hand over, after the placement has changed. It throws if the `keys` hook does. */
+  scan(): void {
+    const { ownership, settings } = this.#ring
+    for (const queue of this.#queues.values()) queue.clear()
+    for (const key of [...(settings.state?.keys() ?? []), ...this.#holds.keys()]) {
+      const shard = shardOf(String(key))
+      if (!ownership.isOwner(shard)) this.#outgoing.set(key, shard)
+    }
+    for (const key of [...this.#outgoing.keys()]) this.enqueue(key)
+  }
+
+  /** Takes the next step for a key, if it is outgoing. */
+  enqueue(key: string): void {
+    const { ownership, settings } = this.#ring
+    const shard = this.#outgoing.get(key)
+    if (shard === undefined || this.#sending.has(key) || this.#isClosed) return
+    if (ownership.isOwner(shard)) return this.#finish(key)
+    if (this.#holds.has(key)) return this.#scheduleEviction(key)
+    if (settings.state === undefined) return this.#finish(key)
+    const owner = ownership.placement.owner(shard)?.name
+    if (owner === undefined) return this.#onProgress()
+    const queue = this.#queues.get(owner)
+    if (queue === undefined) void this.#drain(owner, new Set([key]), settings.state)
+    else queue.add(key)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const queue of this.#queues.values()) queue.clear()
+    for (const cancel of this.#cancelEvictions.values()) cancel()
+  }
+
+  #finish(key: string): void {
+    this.#outgoing.delete(key)
+    this.#cancelEvictions.get(key)?.()
+    this.#cancelEvictions.delete(key)
+    this.#onProgress()
+  }
+
+  /** Failing one slow request is better than letting the new owner time out and start without the key's state. */
+  #scheduleEviction(key: string): void {
+    const { host, settings, warn } = this.#ring
+    if (settings.state === undefined || this.#cancelEvictions.has(key)) return
+    const delayMs = settings.handoffTimeoutMs / 2
+    const evict = (): void => {
+      this.#cancelEvictions.delete(key)
+      if (!this.#holds.has(key)) return
+      const message = `key "${key}" had to move, but was still in use after ${delayMs} ms: finish sooner, or raise handoffTimeoutMs`
+      warn('ERR_HANDOFF_TIMEOUT', message)
+      this.#holds.evict(key, new HearsayError('ERR_TIMEOUT', message))
+    }
+    this.#cancelEvictions.set(key, host.schedule(delayMs, evict))
+  }
+
+  async #drain(owner: string, queue: Set<string>, state: RingState<unknown>): Promise<void> {
+    const { host } = this.#ring
+    this.#queues.set(owner, queue)
+    let backoffMs = 0
+    do {
+      await new Promise<void>((resolve) => host.schedule(backoffMs, resolve))
+      const isAccepted = await this.#sendBatch(owner, queue, state)
+      backoffMs = isAccepted ? 0 : Math.min(Math.max(2 * backoffMs, MIN_BACKOFF_MS), MAX_BACKOFF_MS)
+    } while (queue.size > 0 || backoffMs > 0)
+    this.#queues.delete(owner)
+  }
+
+  /** Returns false if the owner refused a key. */
+  async #sendBatch(owner: string, queue: Set<string>, state: RingState<unknown>): Promise<boolean> {
+    const { host, ownership, settings } = this.#ring
+    let resolveOutcomes: (outcomes: Promise<Uint8Array>) => void = () => {}
+    const outcomes = new Promise<Uint8Array>((resolve) => (resolveOutcomes = resolve))
+    const batch: Batch = { states: [], bytes: 0, isSent: false, outcomes }
+    const reads: Promise<unknown>[] = []
+    for (const key of queue) {
+      if (reads.length === MAX_BATCH_KEYS) break
+      queue.delete(key)
+      const shard = this.#outgoing.get(key)
+      if (shard === undefined || this.#sending.has(key)) continue
+      if (this.#holds.has(key) || ownership.placement.owner(shard)?.name !== owner) {
+        this.enqueue(key)
+        continue
+      }
+      this.#sending.add(key)
+      const read = withTimeout(host, settings.handoffTimeoutMs, () => state.get(key))
+      void this.#move(key, read, owner, batch, state)
+      reads.push(read)
+    }
+    await settledWithin(host, BATCH_WAIT_MS, reads)
+    batch.isSent = true
+    resolveOutcomes(this.#send(owner, batch.states))
+    return !(await outcomes).includes(OUTCOMES.refused)
+  }
+
+  async #move(key: string, read: Promise<unknown>, owner: string, batch: Batch, state: RingState<unknown>): Promise<void> {
+    const { host, settings, counters, warn } = this.#ring
+    let outcome: number | undefined = OUTCOMES.installed
+    try {
+      const value = await read
+      if (value !== undefined) {
+        checkKey(key)
+        const entry = { key, bytes: encode(settings.codec, value, 'state') }
+        outcome = await this.#addTo(batch, entry)
+        if (outcome === OUTCOMES.pending) [outcome] = await this.#send(owner, [entry])
+        if (outcome === OUTCOMES.installed) counters.keysSent++
+      }
+    } catch (error) {
+      outcome = OUTCOMES.failed
+      warn('ERR_HANDOFF_FAILED', `cannot send the state of key "${key}", and will try again: ${errorMessage(error)}`)
+    }
+    if (outcome === OUTCOMES.installed) {
+      await withTimeout(host, settings.handoffTimeoutMs, () => state.delete(key)).catch((error: unknown) =>
+        warn('ERR_HANDOFF_FAILED', `cannot delete the state of key "${key}", which has moved: ${errorMessage(error)}`),
+      )
+    }
+    this.#sending.delete(key)
+    if (outcome === OUTCOMES.installed) return this.#finish(key)
+    this.#onProgress()
+    const isPaced = outcome === OUTCOMES.refused && (await batch.outcomes).includes(OUTCOMES.refused)
+    if (isPaced) this.enqueue(key) // its queue backs off
+    else host.schedule(MAX_BACKOFF_MS, () => this.enqueue(key))
+  }
+
+  async #addTo(batch: Batch, entry: KeyState): Promise<number | undefined> {
+    if (batch.isSent || batch.bytes + entry.bytes.length > MAX_BATCH_BYTES) return OUTCOMES.pending
+    batch.bytes += entry.bytes.length
+    const index = batch.states.push(entry) - 1
+    return (await batch.outcomes)[index]
+  }
+
+  /** Returns one outcome per state. If the call fails, all count as refused. */
+  async #send(owner: string, states: readonly KeyState[]): Promise<Uint8Array> {
+    const { settings, call } = this.#ring
+    const refused = new Uint8Array(states.length).fill(OUTCOMES.refused)
+    if (states.length === 0 || this.#isClosed) return refused
+    const writer = writerFor(settings.name)
+    writer.integer(states.length)
+    for (const { key, bytes } of states) {
+      writer.text(key)
+      writer.bytes(bytes)
+    }
+    const options = { timeoutMs: settings.handoffTimeoutMs }
+    const outcomes = await call(owner, METHODS.handoff, writer.toBytes(), options).catch(() => refused)
+    return outcomes.length === states.length ? outcomes : refused
+  }
+}

@@ -1,0 +1,48 @@
+import type { HearsayError } from '../../base/errors.ts'
+
+/** One piece of work on a key. The key does not move until the hold is released or evicted. */
+export interface Hold {
+  /** Calling it again has no effect. */
+  readonly release: () => void
+  /** Called if the key moves although the hold has not been released. */
+  onEvict?: (error: HearsayError) => void
+}
+
+/** The keys that this node is working on. */
+export class Holds {
+  readonly #byKey = new Map<string, Set<Hold>>()
+  readonly #onFree: (key: string) => void
+
+  /** @param onFree - Called when the last hold of a key ends. */
+  constructor(onFree: (key: string) => void) {
+    this.#onFree = onFree
+  }
+
+  has(key: string): boolean {
+    return this.#byKey.has(key)
+  }
+
+  keys(): Iterable<string> {
+    return this.#byKey.keys()
+  }
+
+  add(key: string): Hold {
+    const holds = this.#byKey.get(key) ?? new Set<Hold>()
+    const hold: Hold = {
+      release: () => {
+        if (!holds.delete(hold) || holds.size > 0) return
+        this.#byKey.delete(key)
+        this.#onFree(key)
+      },
+    }
+    this.#byKey.set(key, holds.add(hold))
+    return hold
+  }
+
+  evict(key: string, error: HearsayError): void {
+    for (const hold of [...(this.#byKey.get(key) ?? [])]) {
+      hold.onEvict?.(error)
+      hold.release()
+    }
+  }
+}

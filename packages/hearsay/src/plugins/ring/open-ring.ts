@@ -1,0 +1,294 @@
+import { EventEmitter } from 'events'
+import { badOption, checkString, errorMessage, HearsayError } from '../../base/errors.ts'
+import type { Member } from '../../node/api.ts'
+import type { BaseNode } from '../../node/base-node.ts'
+import { DEFAULT_LEAVE_TIMEOUT_MS } from '../../node/leave.ts'
+import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import { safely } from '../../node/safely.ts'
+import { type Candidate, Placement, SHARD_COUNT, shardOf } from '../../protocols/sharding/placement.ts'
+import { MAX_CLAIMS } from '../../protocols/sharding/protocol.ts'
+import type { ByteReader } from '../../protocols/state/encoding/byte-reader.ts'
+import type { RequestOptions } from '../rpc/api.ts'
+import type { Ring, RingEvents, RingMember, RingRequestOptions, RingStats } from './api.ts'
+import { Balancer } from './balancer.ts'
+import { DEFAULT_TIMEOUT_MS, emptyRing, RingClient } from './client.ts'
+import type { RingContext } from './context.ts'
+import { HandoffReceiver } from './handoff-receiver.ts'
+import { HandoffSender } from './handoff-sender.ts'
+import { Holds } from './holds.ts'
+import { checkCount, checkWeight } from './options.ts'
+import { RingServer } from './server.ts'
+import { Waiters, type WaitOptions } from './waiters.ts'
+import { METHODS, writerFor } from './wire.ts'
+
+/** How long a leaving member waits for its peers to learn that they must send their requests elsewhere. */
+const ANNOUNCE_MS = 1000
+const SCAN_RETRY_MS = 500
+
+/** What an open ring needs from its plugin. */
+export interface RingOwner {
+  readonly node: BaseNode
+  /** Returns whether the node's tags and quorum allow it to own keys. */
+  isEligible(): boolean
+  sendLoad(member: string, load: number): void
+  onClose(): void
+}
+
+/** A ring on one node. The plugin calls the methods that are not part of {@link Ring}. */
+export class OpenRing extends EventEmitter<RingEvents> implements Ring {
+  readonly name: string
+  readonly context: RingContext
+  readonly server: RingServer
+  readonly receiver: HandoffReceiver
+  readonly balancer: Balancer | undefined
+  readonly #owner: RingOwner
+  readonly #sender: HandoffSender
+  readonly #client: RingClient
+  readonly #waiters: Waiters
+  #weight: number
+  /** The placement for which the outgoing keys were found, and the last `change` was emitted. */
+  #scanned = new Placement([])
+  #isReadyDue = true
+  #isProgressDue = false
+  #isLeaving = false
+  #isClosed = false
+  #closing: Promise<{ unconfirmed: string[] }> | undefined
+
+  constructor(context: RingContext, owner: RingOwner) {
+    super()
+    const { name, weight, balance } = context.settings
+    const holds = new Holds((key) => this.#sender.enqueue(key))
+    this.name = name
+    this.context = context
+    this.#owner = owner
+    this.#weight = weight
+    this.#waiters = new Waiters(context.host)
+    this.#sender = new HandoffSender(context, holds, () => this.#onHandoffProgress())
+    this.#client = new RingClient(context, this.#waiters)
+    this.receiver = new HandoffReceiver(context, holds, this.#sender)
+    this.server = new RingServer(context, holds, this.#sender, (shard) => this.balancer?.count(shard))
+    this.balancer =
+      balance &&
+      new Balancer(context, balance, {
+        sendLoad: (member, load) => owner.sendLoad(member, load),
+        offer: (member, shards) => this.#askToClaim(member, shards, true, { timeoutMs: balance.intervalMs }),
+      })
+    this.updateWeight()
+  }
+
+  async ready(options: RequestOptions = {}): Promise<void> {
+    const limits = checkLimits(options, DEFAULT_TIMEOUT_MS)
+    if (await this.#waiters.wait(() => this.context.ownership.isReady, limits)) return
+    const cause = 'the node has not joined its cluster, or keys are still being handed to it'
+    throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}" was not ready within ${limits.timeoutMs} ms: ${cause}`)
+  }
+
+  owner(key: string): Member {
+    this.#assertOpen()
+    return this.#memberOf(this.context.ownership.placement.owner(shardOf(checkString('a key', key))))
+  }
+
+  owners(key: string, count: number): Member[] {
+    this.#assertOpen()
+    checkCount('count', count, 1)
+    const owners = this.context.ownership.placement.owners(shardOf(checkString('a key', key)), count)
+    if (owners.length === 0) throw emptyRing(this.name)
+    return owners.map((owner) => this.#memberOf(owner))
+  }
+
+  owns(key: string): boolean {
+    return this.server.serves(checkString('a key', key)) && !this.#isClosed
+  }
+
+  members(): RingMember[] {
+    this.#assertOpen()
+    return this.context.ownership.placement.candidates.map((owner) => ({
+      member: this.#memberOf(owner),
+      weight: owner.weight,
+      movedShards: owner.claims.size,
+    }))
+  }
+
+  async request(key: string, request?: unknown, options: RingRequestOptions = {}): Promise<unknown> {
+    this.#assertOpen()
+    return this.#client.request(key, request, options)
+  }
+
+  async acquire(key: string, options: RequestOptions = {}): Promise<(() => void) | undefined> {
+    const { host, ownership } = this.context
+    const { signal, timeoutMs } = checkLimits(options, DEFAULT_TIMEOUT_MS)
+    const deadline = host.now() + timeoutMs
+    const hasOwners = (): boolean => ownership.placement.candidates.length > 0
+    checkString('a key', key)
+    const isKnown = await this.#waiters.wait(() => hasOwners() || ownership.isReady, { signal, timeoutMs })
+    this.#assertOpen()
+    const hold = isKnown && (await this.server.admit(key, { signal, timeoutMs: deadline - host.now() }))
+    if (typeof hold === 'object') return hold.release
+    if (hold === 'busy') throw new HearsayError('ERR_BUSY', `too many requests wait for a handoff in ring "${this.name}"`)
+    if (hold !== 'moved')
+      throw new HearsayError('ERR_TIMEOUT', `key "${key}" of ring "${this.name}" did not arrive within ${timeoutMs} ms`)
+    if (!hasOwners()) throw emptyRing(this.name)
+    return undefined
+  }
+
+  async move(key: string, member: string | { readonly name: string }, options: RequestOptions = {}): Promise<void> {
+    this.#assertOpen()
+    const shard = shardOf(checkString('a key', key))
+    const name: unknown = typeof member === 'object' ? Reflect.get(member ?? {}, 'name') : member
+    const { signal, timeoutMs } = checkLimits(options, DEFAULT_TIMEOUT_MS)
+    if (typeof name !== 'string') throw badOption('the second argument of move() must be a member or its name')
+    await this.#askToClaim(name, [shard], false, { timeoutMs, ...(signal && { signal }) })
+  }
+
+  setWeight(weight: number): void {
+    this.#assertOpen()
+    this.#weight = checkWeight(weight)
+    this.updateWeight()
+  }
+
+  async close(options: RequestOptions = {}): Promise<{ unconfirmed: string[] }> {
+    const limits = checkLimits(options, DEFAULT_LEAVE_TIMEOUT_MS)
+    this.#closing ??= this.handOver(limits).then((unconfirmed) => {
+      this.stop()
+      return { unconfirmed }
+    })
+    return this.#closing
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  /** Gives up all keys. Resolves with those that remain, when nothing more can be handed over or the wait has ended. */
+  async handOver(limits: WaitOptions): Promise<string[]> {
+    const { ownership, counters } = this.context
+    const hasNoOwner = (): boolean => ownership.isReady && ownership.placement.candidates.length === 0
+    const isDone = (): boolean =>
+      this.#scanned === ownership.placement && (this.#sender.outgoing.size === 0 || (hasNoOwner() && !this.#sender.isBusy))
+    const wasLeaving = this.#isLeaving
+    this.#isLeaving = true
+    this.updateWeight()
+    this.flush()
+    try {
+      if ((await this.#waiters.wait(isDone, limits)) && !wasLeaving && counters.served > 0)
+        await this.#waiters.wait(() => ownership.isReady, { signal: limits.signal, timeoutMs: ANNOUNCE_MS })
+    } catch {
+      // aborted or closed: the result says what remains
+    }
+    return [...this.#sender.outgoing.keys()]
+  }
+
+  /** Ends the ring without a handoff. */
+  stop(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    const error = this.#closedError()
+    this.#waiters.close(error)
+    this.server.waiters.close(error)
+    this.#sender.close()
+    this.balancer?.close()
+    this.#owner.onClose()
+  }
+
+  updateWeight(): void {
+    const { ownership, run } = this.context
+    if (!this.#isClosed) run(() => ownership.setWeight(this.#owner.isEligible() && !this.#isLeaving ? this.#weight : 0))
+  }
+
+  /** Handles a call of `METHODS.claim`. Returns whether this node accepts the shards. */
+  onClaim(reader: ByteReader): boolean {
+    const { ownership, run } = this.context
+    const isOffer = reader.byte('the kind of move') === 1
+    const length = reader.integer('the number of shards', 1, MAX_CLAIMS)
+    const shards = Array.from({ length }, () => reader.integer('a shard', 0, SHARD_COUNT - 1))
+    if (isOffer) return this.balancer?.accept(shards) ?? false
+    for (const shard of shards) this.balancer?.pin(shard)
+    return run(() => ownership.claim(shards))
+  }
+
+  /** Resumes the work that waits for the ownership to change. */
+  onProgress(): void {
+    const { ownership } = this.context
+    this.server.waiters.notify()
+    this.#waiters.notify()
+    if (!this.#isReadyDue || !ownership.isReady || this.#scanned !== ownership.placement || this.#isClosed) return
+    this.#isReadyDue = false
+    safely(() => this.emit('ready'))
+  }
+
+  /** Starts the handoffs that a change requires, and then tells the peers which shards this node still holds. */
+  flush(): void {
+    const { ownership, run, warn } = this.context
+    const { placement } = ownership
+    const previous = this.#scanned
+    if (this.#isClosed) return
+    try {
+      if (placement !== previous) this.#sender.scan()
+    } catch (error) {
+      warn('ERR_HANDOFF_FAILED', `cannot list the keys to hand over, and will try again: ${errorMessage(error)}`)
+      return run(() => ownership.scheduleFlush(SCAN_RETRY_MS))
+    }
+    this.#scanned = placement
+    run(() => ownership.flush([...new Set(this.#sender.outgoing.values())]))
+    if (placement === previous) return
+    const [before, after] = [previous.candidates, placement.candidates]
+    if (before.length !== after.length || before.some((owner, i) => owner !== after[i])) {
+      const previousOwner = (key: string): string | undefined => previous.owner(shardOf(key))?.name
+      this.#isReadyDue = true
+      if (this.listenerCount('change') > 0) safely(() => this.emit('change', { members: this.members(), previousOwner }))
+    }
+    this.onProgress()
+  }
+
+  stats(): RingStats {
+    const { ownership, counters } = this.context
+    const { name, server } = this
+    const owners = ownership.placement.candidates.length
+    const keysToSend = this.#sender.outgoing.size
+    return { name, owners, weight: ownership.self.weight, waiting: server.waiters.size, keysToSend, ...counters }
+  }
+
+  /** The longer the list of held shards, the less often it is sent. */
+  #onHandoffProgress(): void {
+    const { host, ownership, run } = this.context
+    if (this.#isProgressDue) return
+    this.#isProgressDue = true
+    host.afterCallback(() => {
+      this.#isProgressDue = false
+      if (this.#isClosed) return
+      run(() => ownership.scheduleFlush(Math.min(this.#sender.outgoing.size / 100, 200)))
+      this.onProgress()
+    })
+  }
+
+  async #askToClaim(member: string, shards: readonly number[], isOffer: boolean, options: RequestOptions): Promise<void> {
+    const isOwner = (): boolean => this.context.ownership.placement.candidates.some(({ name }) => name === member)
+    const writer = writerFor(this.name)
+    writer.byte(Number(isOffer))
+    writer.integer(shards.length)
+    for (const shard of shards) writer.integer(shard)
+    if (isOwner() && (await this.context.call(member, METHODS.claim, writer.toBytes(), options))[0] === 1) return
+    if (isOwner()) throw new HearsayError('ERR_BUSY', `${member} accepts no more moved keys in ring "${this.name}"`)
+    throw new HearsayError('ERR_NO_SUCH_MEMBER', `"${member}" owns no keys in ring "${this.name}": see ring.members()`)
+  }
+
+  #memberOf(owner: Candidate | undefined): Member {
+    const member = owner && this.#owner.node.member(owner.name)
+    if (member === undefined) throw emptyRing(this.name)
+    return member
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw this.#closedError()
+  }
+
+  #closedError(): HearsayError {
+    return new HearsayError('ERR_CLOSED', `ring "${this.name}" is closed`)
+  }
+}
+
+function checkLimits(options: RequestOptions, defaultTimeoutMs: number): WaitOptions & { readonly timeoutMs: number } {
+  checkOptionTypes(options, { signal: ['object'], timeoutMs: ['number'] })
+  checkDelay('timeoutMs', options.timeoutMs)
+  return { signal: options.signal, timeoutMs: options.timeoutMs ?? defaultTimeoutMs }
+}

@@ -1,0 +1,113 @@
+import type { HearsayError } from '../../base/errors.ts'
+import { encodeUtf8 } from '../../base/utf8.ts'
+import { shardOf } from '../../protocols/sharding/placement.ts'
+import type { ByteReader } from '../../protocols/state/encoding/byte-reader.ts'
+import type { RequestContext } from '../rpc/api.ts'
+import type { RingContext } from './context.ts'
+import type { HandoffSender } from './handoff-sender.ts'
+import { isThenable } from './handoff.ts'
+import type { Hold, Holds } from './holds.ts'
+import { Waiters, type WaitOptions } from './waiters.ts'
+import { decode, encode, REPLIES } from './wire.ts'
+
+/** The context of a ring's handler. Its signal also fires if the key is evicted, and is created only if it is read. */
+class HandlerContext implements RequestContext {
+  readonly from: string
+  readonly #call: RequestContext
+  #controller: AbortController | undefined
+
+  constructor(call: RequestContext) {
+    this.from = call.from
+    this.#call = call
+  }
+
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      const { signal } = this.#call
+      this.#controller = new AbortController()
+      if (signal.aborted) this.abort(signal.reason)
+      else signal.addEventListener('abort', () => this.abort(signal.reason), { once: true })
+    }
+    return this.#controller.signal
+  }
+
+  abort(reason: unknown): void {
+    ;(this.#controller ??= new AbortController()).abort(reason)
+  }
+}
+
+/** The owner's side of a ring: admits work on a key once the key has arrived, and redirects work on other keys. */
+export class RingServer {
+  /** The work that waits for a handoff. */
+  readonly waiters: Waiters
+  readonly #ring: RingContext
+  readonly #holds: Holds
+  readonly #sender: HandoffSender
+  readonly #onServe: (shard: number) => void
+
+  constructor(ring: RingContext, holds: Holds, sender: HandoffSender, onServe: (shard: number) => void) {
+    this.waiters = new Waiters(ring.host)
+    this.#ring = ring
+    this.#holds = holds
+    this.#sender = sender
+    this.#onServe = onServe
+  }
+
+  serves(key: string, shard: number = shardOf(key)): boolean {
+    return this.#ring.ownership.serves(shard) && !this.#sender.isSending(key)
+  }
+
+  /** Holds a key. Returns a promise only if the key has not arrived yet; that resolves with `undefined` on timeout. */
+  admit(key: string, limits: WaitOptions): Hold | 'moved' | 'busy' | Promise<Hold | 'moved' | undefined> {
+    const { ownership, counters, settings } = this.#ring
+    const shard = shardOf(key)
+    const tryToHold = (): Hold | 'moved' | undefined => {
+      if (!this.serves(key, shard)) return ownership.isOwner(shard) ? undefined : 'moved'
+      counters.served++
+      this.#onServe(shard)
+      return this.#holds.add(key)
+    }
+    return tryToHold() ?? (this.waiters.size >= settings.maxWaiting ? 'busy' : this.waiters.wait(tryToHold, limits))
+  }
+
+  /** Handles a call of `METHODS.request`. */
+  async handle(reader: ByteReader, call: RequestContext): Promise<Uint8Array> {
+    const { settings, ownership } = this.#ring
+    const key = reader.text('a key')
+    const request = decode(settings.codec, reader.bytes('a request'))
+    let hold: Hold | 'moved' | 'busy' | undefined
+    const admission = this.admit(key, call)
+    if (isThenable(admission)) hold = await admission.catch(() => undefined)
+    else hold = admission
+    if (hold === 'busy') return reply(REPLIES.busy)
+    if (typeof hold !== 'object') return reply(REPLIES.moved, encodeUtf8(ownership.placement.owner(shardOf(key))?.name ?? ''))
+    try {
+      if (settings.handle === undefined) return reply(REPLIES.noHandler)
+      const context = new HandlerContext(call)
+      const result = settings.handle(key, request, context)
+      const response = isThenable(result) ? await untilEvicted(result, hold, context) : result
+      return reply(REPLIES.served, encode(settings.codec, response, 'response'))
+    } finally {
+      hold.release()
+    }
+  }
+}
+
+/** Returns the reply to a request. */
+export function reply(kind: number, body: Uint8Array = new Uint8Array(0)): Uint8Array {
+  const bytes = new Uint8Array(1 + body.length)
+  bytes[0] = kind
+  bytes.set(body, 1)
+  return bytes
+}
+
+/** A handler that loses its key must not report success, because its writes did not move with the key. */
+function untilEvicted(result: PromiseLike<unknown>, hold: Hold, context: HandlerContext): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    hold.onEvict = (error: HearsayError) => {
+      reject(error)
+      context.abort(error)
+    }
+    result.then(resolve, reject)
+  })
+}

@@ -1,0 +1,59 @@
+import type { EventEmitter } from 'events'
+import type { Member } from '../../node/api.ts'
+import type { RingOptions } from '../ring/api.ts'
+import type { RequestOptions } from '../rpc/api.ts'
+
+/** The method that the singleton plugin adds to a node. */
+export interface SingletonApi {
+  /**
+   * Runs a task on one of the members that call this method with the same name. The task stays on its member until that
+   * member leaves or fails, and then starts on another.
+   *
+   * This is not a lock: during a partition, or after a long pause, two members can run the task at the same time.
+   *
+   * @param name - 1 to 100 bytes of UTF-8.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option, or if this node already has the singleton;
+   *   `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [singleton()] })
+   * node.singleton('reports', ({ signal }) => {
+   *   const timer = setInterval(() => console.log('sending reports'), 60_000)
+   *   signal.addEventListener('abort', () => clearInterval(timer))
+   * })
+   */
+  singleton(name: string, task: SingletonTask, options?: SingletonOptions): Singleton
+}
+
+/**
+ * The work of a singleton. It must stop when `signal` aborts. On a graceful change, the next member starts only after the
+ * returned promise has settled.
+ *
+ * A task that returns is not started again while this node remains the owner. A task that throws is restarted after 1
+ * second, doubling up to 30, with the warning `ERR_SINGLETON_FAILED`.
+ */
+export type SingletonTask = (context: { readonly signal: AbortSignal }) => unknown
+
+/** Options for `node.singleton()`. */
+export interface SingletonOptions extends Pick<RingOptions, 'tags' | 'requireQuorum'> {
+  /** How long to wait for the previous run to finish after its signal was aborted, in milliseconds. Default: 10000. */
+  readonly handoffTimeoutMs?: number | undefined
+}
+
+/** This node's part in a singleton. */
+export interface Singleton extends EventEmitter<SingletonEvents>, AsyncDisposable {
+  readonly name: string
+  /** Whether the task has been started on this node, and its signal has not been aborted. */
+  readonly isRunning: boolean
+  /** Returns the member that runs the task or is about to, as far as this node knows. Undefined if there is none. */
+  owner(): Member | undefined
+  /** Stops the task if it runs here, waits for it for `timeoutMs` (default: 10000), and leaves it to the other members. */
+  close(options?: RequestOptions): Promise<void>
+}
+
+/** The events of a singleton. */
+export interface SingletonEvents {
+  /** The task is about to start on this node. */
+  start: []
+  /** The task's signal was aborted, for this reason. */
+  stop: [reason: Error]
+}

@@ -1,0 +1,127 @@
+import { EventEmitter } from 'events'
+import { errorMessage, HearsayError } from '../../base/errors.ts'
+import type { Member } from '../../node/api.ts'
+import { safely } from '../../node/safely.ts'
+import type { Ring } from '../ring/api.ts'
+import { Waiters } from '../ring/waiters.ts'
+import type { RequestOptions } from '../rpc/api.ts'
+import type { Context } from '../shared/context.ts'
+import type { Singleton, SingletonEvents, SingletonTask } from './api.ts'
+
+const MIN_BACKOFF_MS = 1000
+const MAX_BACKOFF_MS = 30_000
+
+/** Runs a task while this node owns the only key of a ring. It moves that key to itself, so new members do not take it. */
+export class SingletonRunner extends EventEmitter<SingletonEvents> implements Singleton {
+  readonly name: string
+  readonly #context: Context
+  readonly #ring: Ring
+  readonly #task: SingletonTask
+  readonly #timeoutMs: number
+  readonly #onStop: () => void
+  readonly #waiters: Waiters
+  #running: AbortController | undefined
+  #isStopped = false
+
+  constructor(context: Context, name: string, ring: Ring, task: SingletonTask, timeoutMs: number, onStop: () => void) {
+    super()
+    this.name = name
+    this.#context = context
+    this.#ring = ring
+    this.#task = task
+    this.#timeoutMs = timeoutMs
+    this.#onStop = onStop
+    this.#waiters = new Waiters(context.host)
+    const onChange = (): void => {
+      if (!ring.owns(name)) this.#abort(new HearsayError('ERR_ABORTED', `this node no longer owns singleton "${name}"`))
+      this.#waiters.notify()
+    }
+    ring.on('change', onChange).on('ready', onChange)
+    this.#loop().catch(() => {}) // it ends when the waiters are closed
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== undefined
+  }
+
+  owner(): Member | undefined {
+    return this.#isStopped || this.#ring.members().length === 0 ? undefined : this.#ring.owner(this.name)
+  }
+
+  async close(options: RequestOptions = {}): Promise<void> {
+    await this.#ring.close(options)
+    this.stop()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  /** Aborts the task for good, without waiting for it. */
+  stop(): void {
+    if (this.#isStopped) return
+    const error = new HearsayError('ERR_CLOSED', `singleton "${this.name}" was closed`)
+    this.#isStopped = true
+    this.#onStop()
+    this.#waiters.close(error)
+    this.#abort(error)
+  }
+
+  async #loop(): Promise<void> {
+    const { host, warn } = this.#context
+    for (let backoffMs = MIN_BACKOFF_MS; ; ) {
+      await this.#waiters.wait(() => this.#ring.owns(this.name))
+      const release = await this.#claim().catch(() => undefined)
+      if (release === undefined) {
+        await this.#waiters.wait(() => false, { timeoutMs: 10 })
+        continue
+      }
+      const startedAt = host.now()
+      const failure = await this.#run().finally(release)
+      if (failure === undefined || host.now() - startedAt > MAX_BACKOFF_MS) backoffMs = MIN_BACKOFF_MS
+      if (failure === undefined) continue
+      const message = `the task of singleton "${this.name}" failed, and restarts in ${backoffMs} ms: ${errorMessage(failure.cause)}`
+      warn({ code: 'ERR_SINGLETON_FAILED', message, peer: `singleton ${this.name}`, cause: failure.cause })
+      await this.#waiters.wait(() => false, { timeoutMs: backoffMs })
+      backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)
+    }
+  }
+
+  /** Waits until all members know that the key stays on this node. */
+  async #claim(): Promise<(() => void) | undefined> {
+    await this.#ring.move(this.name, this.#context.node.name)
+    await this.#ring.ready()
+    return this.#ring.acquire(this.name)
+  }
+
+  /** Runs the task until its signal is aborted and it has settled. Returns its failure, if that came first. */
+  async #run(): Promise<HearsayError | undefined> {
+    if (this.#isStopped || !this.#ring.owns(this.name)) return undefined
+    const { signal } = (this.#running = new AbortController())
+    const run: { isSettled: boolean; failure?: HearsayError } = { isSettled: false }
+    safely(() => this.emit('start'))
+    void (async () => {
+      try {
+        await this.#task({ signal })
+      } catch (cause) {
+        if (!signal.aborted) {
+          run.failure = new HearsayError('ERR_ABORTED', `the task of singleton "${this.name}" failed`, { cause })
+          this.#abort(run.failure)
+        }
+      }
+      run.isSettled = true
+      this.#waiters.notify()
+    })()
+    await this.#waiters.wait(() => signal.aborted)
+    await this.#waiters.wait(() => run.isSettled, { timeoutMs: this.#timeoutMs })
+    return run.failure
+  }
+
+  #abort(reason: HearsayError): void {
+    const running = this.#running
+    if (running === undefined) return
+    this.#running = undefined
+    running.abort(reason)
+    safely(() => this.emit('stop', reason))
+  }
+}
