@@ -52,7 +52,10 @@ export interface PubSubApi {
    * prices.on('message', ({ value }) => console.log(value.symbol, value.cents))
    * await prices.publish({ symbol: 'ACME', cents: 4200 })
    */
-  topic<T = unknown>(name: string, options: TopicOptions<T> & { readonly codec: 'json' | Codec<T> }): Topic<T>
+  topic<T = unknown>(
+    name: string,
+    options: TopicOptions<T> & { readonly codec: 'json' | 'structured' | Codec<T> },
+  ): Topic<T>
 
   /**
    * Sends a message to every member that has broadcasts enabled, including this node. Members receive it as

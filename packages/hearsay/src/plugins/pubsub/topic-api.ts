@@ -69,7 +69,8 @@ export interface TopicGap {
 export interface TopicOptions<T = Uint8Array> {
   /**
    * Converts the values that you publish to payloads, and payloads to `message.value`: `'bytes'` (default), `'text'`,
-   * `'json'`, or your own {@link Codec}. The type of a `'json'` topic is not checked at run time.
+   * `'json'`, `'structured'` (which also keeps `Date`s, `Map`s, `Set`s, bytes and bigints), or your own {@link Codec}.
+   * The type of a `'json'` or `'structured'` topic is not checked at run time.
    */
   readonly codec?: CodecName | Codec<T>
   /**

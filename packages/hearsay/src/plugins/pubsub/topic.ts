@@ -148,7 +148,8 @@ export class Topic<T = Uint8Array>
    *   encoded.
    * @returns The message id and its per-publisher sequence number.
    * @throws {HearsayError} `ERR_TOO_LARGE` if the payload exceeds the limit; `ERR_BAD_OPTION` if the codec rejects the
-   *   value; `ERR_ABORTED`; `ERR_CLOSED` if the topic or the node is closed. Nothing is sent in these cases.
+   *   value, or `ERR_NOT_PLAIN` if that codec is `'structured'`; `ERR_ABORTED`; `ERR_CLOSED` if the topic or the node is
+   *   closed. Nothing is sent in these cases.
    * @example
    * await node.topic('orders').publish('order 42')
    */

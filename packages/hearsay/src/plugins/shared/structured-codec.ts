@@ -8,6 +8,11 @@ import { isPlainObject } from '../../protocols/state/encoding/plain-value.ts'
 const MAX_NESTING = 64
 /** Parsing a longer bigint would block the event loop. */
 const MAX_BIGINT_DIGITS = 1024
+/** From this length on, the native encoder is faster, although it allocates. */
+const NATIVE_TEXT_LENGTH = 128
+
+const encoder = new TextEncoder()
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** The first byte of a value is one of these, or an index into `CONSTANTS`. */
 const TYPES = { integer: 4, double: 5, text: 6, bytes: 7, array: 8, object: 9, date: 10, bigint: 11, map: 12, set: 13 }
@@ -53,13 +58,7 @@ function write(value: unknown, into: ByteWriter, nesting: number): void {
 }
 
 function writeObject(value: object, into: ByteWriter, nesting: number): void {
-  const writeItems = (type: number, items: readonly unknown[]): void => {
-    into.byte(type)
-    into.integer(items.length)
-    for (const item of items) write(item, into, nesting)
-  }
-  if (Array.isArray(value)) return writeItems(TYPES.array, value)
-  if (isPlainObject(value)) {
+  if (isPlainObject(value) && !Array.isArray(value)) {
     const names = Object.keys(value)
     into.byte(TYPES.object)
     into.integer(names.length)
@@ -67,23 +66,57 @@ function writeObject(value: object, into: ByteWriter, nesting: number): void {
       writeText(name, into)
       write(Reflect.get(value, name), into, nesting)
     }
-    return
-  }
-  if (isUint8Array(value)) {
+  } else if (isUint8Array(value)) {
     into.byte(TYPES.bytes)
-    return into.bytes(value)
+    into.bytes(value)
+  } else if (Array.isArray(value) && isDirectInstance(value)) writeItems(TYPES.array, value, into, nesting)
+  else if (isBuiltIn(value, 'Date', Date.prototype, 'getTime')) {
+    into.byte(TYPES.date)
+    into.double(value.getTime())
+  } else if (isBuiltIn(value, 'Map', Map.prototype, 'has')) writeItems(TYPES.map, [...value].flat(), into, nesting)
+  else if (isBuiltIn(value, 'Set', Set.prototype, 'has')) writeItems(TYPES.set, [...value], into, nesting)
+  else throw unsupported(`an instance of ${String(value.constructor?.name)}`)
+}
+
+/** Returns whether the object's class extends no other class. */
+function isDirectInstance(value: object): boolean {
+  return isPlainObject((Object.getPrototypeOf(value) as object | null) ?? value)
+}
+
+/** Unlike `instanceof`, this works across realms and rejects subclasses. A native method rejects imitations. */
+function isBuiltIn<T extends object>(value: object, name: string, prototype: T, method: keyof T): value is T {
+  if (Object.prototype.toString.call(value) !== `[object ${name}]` || !isDirectInstance(value)) return false
+  try {
+    Reflect.apply(prototype[method] as () => unknown, value, [])
+    return true
+  } catch {
+    return false
   }
-  const className = String(value.constructor?.name) // unlike instanceof, it rejects subclasses and works across realms
-  if (className === 'Set') return writeItems(TYPES.set, [...(value as Set<unknown>)])
-  if (className === 'Map') return writeItems(TYPES.map, [...(value as Map<unknown, unknown>)].flat())
-  if (className !== 'Date') throw unsupported(`an instance of ${className}`)
-  into.byte(TYPES.date)
-  into.double((value as Date).getTime())
+}
+
+function writeItems(type: number, items: readonly unknown[], into: ByteWriter, nesting: number): void {
+  const { length } = items
+  into.byte(type)
+  into.integer(length)
+  for (let i = 0; i < length; i++) {
+    if (!(i in items)) throw unsupported('a sparse array')
+    write(items[i], into, nesting)
+  }
 }
 
 function writeText(text: string, into: ByteWriter): void {
   if (hasLoneSurrogate(text)) throw unsupported('a string with half of a surrogate pair')
-  into.text(text)
+  if (text.length < NATIVE_TEXT_LENGTH) into.text(text)
+  else into.bytes(encoder.encode(text))
+}
+
+function readText(from: ByteReader): string {
+  const bytes = from.raw('a string', from.integer('the length of a string'))
+  try {
+    return decoder.decode(bytes)
+  } catch {
+    return from.fail('a string is not valid UTF-8')
+  }
 }
 
 function read(from: ByteReader, nesting: number): unknown {
@@ -96,13 +129,13 @@ function read(from: ByteReader, nesting: number): unknown {
     case TYPES.double:
       return from.double('a number')
     case TYPES.text:
-      return from.text('a string')
+      return readText(from)
     case TYPES.bytes:
-      return from.bytes('a byte array')
+      return new Uint8Array(from.raw('a byte array', from.integer('a length'))) // a Buffer's slice() would not copy
     case TYPES.array:
       return readItems(from, next)
     case TYPES.object:
-      return Object.fromEntries(readItems(from, () => [from.text('a name'), next()] as const)) // safe for "__proto__"
+      return Object.fromEntries(readItems(from, () => [readText(from), next()] as const)) // safe for "__proto__"
     case TYPES.date:
       return new Date(from.double('a date'))
     case TYPES.bigint: {
@@ -111,6 +144,7 @@ function read(from: ByteReader, nesting: number): unknown {
     }
     case TYPES.map: {
       const items = readItems(from, next)
+      if (items.length % 2 === 1) from.fail('a key of a Map has no value')
       return new Map(items.flatMap((key, i) => (i % 2 === 0 ? [[key, items[i + 1]] as const] : [])))
     }
     case TYPES.set:

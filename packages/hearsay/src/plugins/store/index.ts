@@ -27,7 +27,7 @@ export interface StoreApi {
    */
   store<T = unknown>(
     name: string,
-    options: OpenStoreOptions<T> & { readonly codec: 'json' | Codec<T> },
+    options: OpenStoreOptions<T> & { readonly codec: 'json' | 'structured' | Codec<T> },
   ): Promise<ReplicatedStore<T>>
   /**
    * Opens an eventually consistent key-value store. Every node that opens it holds a full replica and accepts writes.

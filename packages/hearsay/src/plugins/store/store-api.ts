@@ -20,8 +20,9 @@ export type StoreInput<T> = [T] extends [Uint8Array] ? T | string : T
  */
 export interface OpenStoreOptions<T = Uint8Array> extends Overrides<StoreOptions> {
   /**
-   * Converts values to and from bytes: `'bytes'` (the default), `'text'`, `'json'`, or your own {@link Codec}. The type of
-   * a `'json'` store is not checked at run time.
+   * Converts values to and from bytes: `'bytes'` (the default), `'text'`, `'json'`, `'structured'` (which also keeps
+   * `Date`s, `Map`s, `Set`s, bytes and bigints), or your own {@link Codec}. The type of a `'json'` or `'structured'` store
+   * is not checked at run time.
    */
   readonly codec?: CodecName | Codec<T> | undefined
   /**
