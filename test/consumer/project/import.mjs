@@ -1,4 +1,7 @@
 import * as hearsay from 'hearsay'
+import * as bentocache from 'hearsay/bentocache'
+import * as graphql from 'hearsay/graphql-subscriptions'
+import * as grpc from 'hearsay/grpc'
 import * as protocols from 'hearsay/protocols'
 import * as reconcile from 'hearsay/reconcile'
 import * as sim from 'hearsay/sim'
@@ -7,5 +10,6 @@ import { exercise } from './app.cjs'
 
 // No top-level await, so that this file can also be bundled as CommonJS.
 void exercise(hearsay, testing).then(() => {
-  if ([protocols, reconcile, sim].every((module) => Object.keys(module).length > 0)) console.log('ok')
+  if ([bentocache, graphql, grpc, protocols, reconcile, sim].every((module) => Object.keys(module).length > 0))
+    console.log('ok')
 })

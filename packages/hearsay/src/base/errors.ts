@@ -20,6 +20,7 @@ export type HearsayErrorCode =
   | 'ERR_KEY_IN_USE'
   | 'ERR_MEMBER_ALIVE'
   | 'ERR_MEMBER_LOST'
+  | 'ERR_MISSED_MESSAGES'
   | 'ERR_MISSING_DEPENDENCY'
   | 'ERR_NOT_CAUGHT_UP'
   | 'ERR_NOT_PLAIN'

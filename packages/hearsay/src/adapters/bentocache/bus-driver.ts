@@ -1,0 +1,102 @@
+import { HearsayError } from '../../base/errors.ts'
+import type { BaseNode } from '../../node/base-node.ts'
+import type { PubSubApi, Topic } from '../../plugins/pubsub/index.ts'
+import { type Codec, decodeText } from '../../plugins/shared/codec.ts'
+
+/** The parts of a node that the bus uses. */
+export type BusNode = Pick<BaseNode, 'events'> & Pick<PubSubApi, 'topic'>
+
+/** A store's L1 driver. Clearing it also clears its namespaces. */
+export interface LocalCache {
+  clear(): unknown
+}
+
+/** bentocache's `CacheBusMessage`. */
+interface BusMessage {
+  readonly type: string
+  readonly keys: readonly string[]
+  readonly namespace?: string
+}
+
+type Envelope = readonly [busId: string, message: BusMessage]
+
+/** The prefix of the keys under which bentocache records when a tag was invalidated. */
+const TAG_KEY_PREFIX = '___bc:t:'
+
+const CODEC: Codec<Envelope> = {
+  encode: (envelope) => JSON.stringify(envelope),
+  decode(payload) {
+    const envelope = JSON.parse(decodeText(payload)) as Envelope
+    if (Array.isArray(envelope[1].keys)) return envelope
+    throw new TypeError('not a bentocache message')
+  },
+}
+
+/** bentocache's `BusDriver`, with one topic per channel. */
+export class BusDriver {
+  readonly #node: BusNode
+  readonly #local: LocalCache
+  readonly #hasL2: boolean
+  readonly #topics = new Map<string, Topic<Envelope>>()
+  readonly #disconnected = new AbortController()
+  #id = ''
+
+  constructor(node: BusNode, local: LocalCache, hasL2: boolean) {
+    this.#node = node
+    this.#local = local
+    this.#hasL2 = hasL2
+  }
+
+  setId(id: string): this {
+    this.#id = id
+    return this
+  }
+
+  /** Does nothing: bentocache uses it only to flush the retry queue. */
+  onReconnect(): void {}
+
+  async publish(channel: string, message: BusMessage): Promise<void> {
+    const topic = this.#topics.get(channel)
+    if (topic === undefined) throw new HearsayError('ERR_CLOSED', 'the cache has been disconnected')
+    // peers read the time of a tag's invalidation from L2, so without L2 they would keep the tagged entries
+    const mustClear = !this.#hasL2 && message.keys.some((key) => String(key).startsWith(TAG_KEY_PREFIX))
+    const clear = { ...message, type: 'clear', keys: [] }
+    try {
+      await topic.publish([this.#id, mustClear ? clear : message])
+    } catch (error) {
+      if ((error as HearsayError).code !== 'ERR_TOO_LARGE') throw error
+      await topic.publish([this.#id, clear])
+    }
+  }
+
+  /** Throws synchronously, because bentocache does not await the result. */
+  subscribe(channel: string, handler: (message: BusMessage) => unknown): Promise<void> {
+    const topic = this.#node.topic(channel, { codec: CODEC, signal: this.#disconnected.signal })
+    topic.on('message', ({ value: [sender, message] }) => void (sender === this.#id || handler(message)))
+    topic.on('gap', () => void this.#local.clear())
+    this.#topics.set(channel, topic)
+    void this.#watchMembers()
+    return Promise.resolve()
+  }
+
+  async unsubscribe(channel: string): Promise<void> {
+    this.#topics.get(channel)?.close()
+    this.#topics.delete(channel)
+  }
+
+  async disconnect(): Promise<void> {
+    this.#disconnected.abort()
+    this.#topics.clear()
+  }
+
+  /** A publisher that stops while it is cut off may leave no trace of its messages, and then causes no gap. */
+  async #watchMembers(): Promise<void> {
+    const failed = new Set<string>()
+    const { signal } = this.#disconnected
+    for await (const event of this.#node.events({ types: ['fail', 'join', 'reap'], signal })) {
+      if (event.type === 'fail') failed.add(event.member.name)
+      else if ('member' in event && !failed.delete(event.member.name)) continue
+      this.#local.clear()
+    }
+  }
+}

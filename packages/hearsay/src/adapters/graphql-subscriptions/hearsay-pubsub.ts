@@ -1,0 +1,221 @@
+import { EventEmitter } from 'events'
+import type { PubSubEngine } from 'graphql-subscriptions'
+import { isUint8Array } from '../../base/bytes.ts'
+import { badOption, checkString, HearsayError } from '../../base/errors.ts'
+import { checkOptionTypes } from '../../node/option-types.ts'
+import { safely } from '../../node/safely.ts'
+import type { PubSubApi, Topic, TopicGap, TopicMessage } from '../../plugins/pubsub/index.ts'
+import { type Codec, type CodecName, encodeValue, resolveCodec } from '../../plugins/shared/codec.ts'
+import { decodeStructured, encodeStructured } from '../../plugins/shared/structured-codec.ts'
+import { checkNode } from '../check-node.ts'
+import { TriggerIterator } from './trigger-iterator.ts'
+
+/** Options for {@link HearsayPubSub}. */
+export interface HearsayPubSubOptions {
+  /** The topic that carries all triggers of this engine. Default: `'graphql-subscriptions'`. */
+  readonly topic?: string | undefined
+  /** Encodes payloads. Default: `'structured'`, which keeps `Date`s and rejects class instances. */
+  readonly codec?: CodecName | Codec<unknown> | undefined
+  /** The maximum number of unread payloads per iterator. Default: 1024. */
+  readonly limit?: number | undefined
+  /**
+   * What an iterator does if it may have missed payloads. With `'throw'` (default), it unsubscribes and throws
+   * `ERR_MISSED_MESSAGES`, so that the client can subscribe again. With `'continue'`, it goes on with later payloads.
+   */
+  readonly onGap?: 'throw' | 'continue' | undefined
+}
+
+/** The events of {@link HearsayPubSub}. */
+export interface HearsayPubSubEvents {
+  /** Subscribers of `trigger` may have missed payloads. If `trigger` is undefined, that applies to all triggers. */
+  gap: [gap: TopicGap, trigger: string | undefined]
+}
+
+interface Subscriber {
+  readonly triggers: readonly string[]
+  readonly iterator?: TriggerIterator
+  deliver(payload: unknown, trigger: string): void
+}
+
+/**
+ * How long a full iterator gets to make room. graphql-js needs several microtasks per payload, so a burst would otherwise
+ * overflow a subscriber that never waits for I/O.
+ */
+const GRACE_MICROTASKS = 100
+
+/** The payload stays encoded, so that a node decodes only the triggers that it subscribes to. */
+type Envelope = readonly [trigger: string, payload: Uint8Array]
+
+const ENVELOPE: Codec<Envelope> = {
+  encode: encodeStructured,
+  decode(bytes) {
+    const value = decodeStructured(bytes)
+    if (Array.isArray(value) && typeof value[0] === 'string' && isUint8Array(value[1])) return [value[0], value[1]]
+    throw new TypeError('not a message of HearsayPubSub')
+  },
+}
+
+/**
+ * A `PubSubEngine` for graphql-subscriptions that delivers each payload to the subscribers on all members.
+ *
+ * All triggers share one topic. Their number and length are therefore unlimited, and one member's payloads arrive in the
+ * order of publication, across triggers.
+ *
+ * @typeParam Events - The type of the payload, by trigger.
+ * @example
+ * const engine = new HearsayPubSub(node)
+ * const resolvers = { Subscription: { postAdded: { subscribe: () => engine.asyncIterableIterator('POST_ADDED') } } }
+ * await engine.publish('POST_ADDED', { postAdded: { title: 'Hello', at: new Date() } })
+ */
+export class HearsayPubSub<Events extends object = Record<string, unknown>>
+  extends EventEmitter<HearsayPubSubEvents>
+  implements PubSubEngine
+{
+  readonly #openTopic: () => Topic<Envelope>
+  readonly #publisher: Topic<Envelope>
+  readonly #codec: Codec<unknown>
+  readonly #limit: number
+  readonly #throwsOnGap: boolean
+  readonly #byId = new Map<number, Subscriber>()
+  readonly #byTrigger = new Map<string, Set<Subscriber>>()
+  /** Open only while there are subscribers, so that a node that only publishes receives nothing. */
+  #receiver: Topic<Envelope> | undefined
+  #lastId = 0
+
+  /** @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if broadcasts are disabled; `ERR_CLOSED`. */
+  constructor(node: Pick<PubSubApi, 'topic'>, options: HearsayPubSubOptions = {}) {
+    super()
+    checkNode(node)
+    checkOptionTypes(options, { topic: ['string'], codec: ['string', 'object'], limit: ['number'], onGap: ['string'] })
+    const { topic = 'graphql-subscriptions', codec = 'structured', limit = 1024, onGap = 'throw' } = options
+    if (!(limit >= 1)) throw badOption(`limit is ${limit}, but must be at least 1`)
+    if (!['throw', 'continue'].includes(onGap)) throw badOption(`onGap is "${onGap}", but must be throw or continue`)
+    this.#codec = resolveCodec(codec)
+    this.#limit = limit
+    this.#throwsOnGap = onGap === 'throw'
+    this.#openTopic = () => node.topic(topic, { codec: ENVELOPE })
+    this.#publisher = this.#openTopic()
+  }
+
+  /** The number of triggers that have subscribers on this engine. */
+  get triggerCount(): number {
+    return this.#byTrigger.size
+  }
+
+  /**
+   * Publishes a payload. Resolves once it is queued for sending. Local subscribers get a decoded copy, like remote ones.
+   *
+   * @throws {HearsayError} `ERR_NOT_PLAIN` or `ERR_BAD_OPTION` if the codec rejects the payload; `ERR_TOO_LARGE` above
+   *   16 MiB; `ERR_CLOSED`. Nothing is delivered in these cases.
+   */
+  async publish<K extends keyof Events & string>(trigger: K, payload: Events[K]): Promise<void> {
+    await this.#publisher.publish([checkString('a trigger', trigger), encodeValue(this.#codec, payload)])
+  }
+
+  /**
+   * Calls a function with each payload of a trigger. Missed payloads are reported only by the `gap` event.
+   *
+   * @returns The id to pass to {@link unsubscribe}.
+   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
+   */
+  async subscribe<K extends keyof Events & string>(
+    trigger: K,
+    onMessage: (payload: Events[K]) => void,
+  ): Promise<number> {
+    if (typeof onMessage !== 'function') throw badOption('onMessage must be a function')
+    const deliver = (payload: unknown): void => safely(() => onMessage(payload as Events[K]))
+    return this.#add({ triggers: [checkString('a trigger', trigger)], deliver })
+  }
+
+  /** Ends a subscription. An unknown id is ignored. */
+  unsubscribe(id: number): void {
+    const subscriber = this.#byId.get(id)
+    if (subscriber === undefined) return
+    this.#byId.delete(id)
+    for (const trigger of subscriber.triggers) {
+      const subscribers = this.#byTrigger.get(trigger)
+      subscribers?.delete(subscriber)
+      if (subscribers?.size === 0) this.#byTrigger.delete(trigger)
+    }
+    if (this.#byId.size > 0) return
+    this.#receiver?.close()
+    this.#receiver = undefined
+  }
+
+  /**
+   * Returns an iterator over the payloads of one or more triggers. It subscribes on its first `next()`, unsubscribes on
+   * `return()`, and ends when the node closes. `next()` rejects with `ERR_MISSED_MESSAGES` after a gap (see `onGap`).
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION` if a trigger is not a string.
+   */
+  readonly asyncIterableIterator: PubSubEngine['asyncIterableIterator'] = (names) => {
+    const triggers = [names].flat().map((name) => checkString('a trigger', name))
+    const deliver = (payload: unknown, trigger: string): void => {
+      if (iterator.length >= this.#limit) this.#report(this.#gap('slow'), trigger, [{ iterator }])
+      iterator.push({ payload })
+    }
+    const iterator: TriggerIterator = new TriggerIterator(this.#limit, () => {
+      const id = this.#add({ triggers, iterator, deliver })
+      return () => this.unsubscribe(id)
+    })
+    return iterator.payloads() as never // the declared type is a class with private fields
+  }
+
+  #add(subscriber: Subscriber): number {
+    this.#receiver ??= this.#openReceiver()
+    this.#byId.set(++this.#lastId, subscriber)
+    for (const trigger of subscriber.triggers)
+      this.#byTrigger.set(trigger, (this.#byTrigger.get(trigger) ?? new Set<Subscriber>()).add(subscriber))
+    return this.#lastId
+  }
+
+  #openReceiver(): Topic<Envelope> {
+    const topic = this.#openTopic()
+    topic.on('gap', (gap) => this.#report(gap, undefined, this.#byId.values()))
+    void this.#receive(topic)
+    return topic
+  }
+
+  async #receive(topic: Topic<Envelope>): Promise<void> {
+    for await (const message of topic.messages({ limit: Number.POSITIVE_INFINITY })) {
+      for (let i = 0; i < GRACE_MICROTASKS && this.#hasFullIterator(message.value[0]); i++) await Promise.resolve()
+      if (this.#receiver === topic) this.#deliver(message)
+    }
+    if (this.#receiver !== topic) return
+    for (const [id, { iterator }] of this.#byId) {
+      iterator?.end() // the node has closed
+      this.unsubscribe(id)
+    }
+  }
+
+  #hasFullIterator(trigger: string): boolean {
+    for (const { iterator } of this.#byTrigger.get(trigger) ?? [])
+      if ((iterator?.length ?? 0) >= this.#limit) return true
+    return false
+  }
+
+  #deliver({ value: [trigger, bytes], from, sequence }: TopicMessage<Envelope>): void {
+    const subscribers = this.#byTrigger.get(trigger)
+    if (subscribers === undefined) return
+    let payload: unknown
+    try {
+      payload = this.#codec.decode(bytes)
+    } catch (error) {
+      return this.#report({ ...this.#gap('undecodable'), from, sequence, error }, trigger, subscribers)
+    }
+    for (const subscriber of [...subscribers]) if (subscribers.has(subscriber)) subscriber.deliver(payload, trigger)
+  }
+
+  #gap(reason: TopicGap['reason']): TopicGap {
+    return { topic: this.#publisher.name, reason, from: undefined, sequence: undefined, missed: 1 }
+  }
+
+  #report(gap: TopicGap, trigger: string | undefined, affected: Iterable<Pick<Subscriber, 'iterator'>>): void {
+    if (this.#throwsOnGap) {
+      const message = `the subscription may have missed events (${gap.reason}): subscribe again, and reload the data`
+      const error = new HearsayError('ERR_MISSED_MESSAGES', message, { cause: gap })
+      for (const { iterator } of affected) iterator?.fail(error)
+    }
+    safely(() => this.emit('gap', gap, trigger))
+  }
+}

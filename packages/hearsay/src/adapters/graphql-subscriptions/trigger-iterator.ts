@@ -1,0 +1,47 @@
+import { BoundedStream } from '../../node/bounded-stream.ts'
+
+/** A bounded iterator that subscribes on its first `next()`, so that one that is never read holds no resources. */
+export class TriggerIterator extends BoundedStream<{ readonly payload: unknown }> {
+  readonly #subscribe: () => () => void
+  #unsubscribe: (() => void) | undefined
+  #error: Error | undefined
+
+  /** @param subscribe - Returns a function that unsubscribes. */
+  constructor(limit: number, subscribe: () => () => void) {
+    super({ limit }, () => this.#unsubscribe?.())
+    this.#subscribe = subscribe
+  }
+
+  /** Returns the iterator for the application. The buffer holds wrapped payloads, because one may be `undefined`. */
+  payloads(): AsyncIterableIterator<unknown> {
+    const iterator: AsyncIterableIterator<unknown> = {
+      next: () => this.#nextPayload(),
+      return: () => {
+        this.#error = undefined
+        return this.return()
+      },
+      throw: async (error: unknown) => {
+        await iterator.return?.()
+        throw error
+      },
+      [Symbol.asyncIterator]: () => iterator,
+    }
+    return iterator
+  }
+
+  /** Unsubscribes. `next()` throws the error once the buffered payloads have been read. */
+  fail(error: Error): void {
+    if (!this.isEnded) this.#error = error
+    this.end()
+  }
+
+  async #nextPayload(): Promise<IteratorResult<unknown>> {
+    if (!this.isEnded) this.#unsubscribe ??= this.#subscribe()
+    const result = await this.next()
+    if (result.done !== true) return { done: false, value: result.value.payload }
+    const error = this.#error
+    this.#error = undefined
+    if (error !== undefined) throw error
+    return result
+  }
+}

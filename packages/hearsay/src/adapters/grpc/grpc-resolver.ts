@@ -1,0 +1,45 @@
+import { badOption } from '../../base/errors.ts'
+import { checkOptionTypes } from '../../node/option-types.ts'
+import type { Plugin } from '../../node/plugin.ts'
+import { MemberAddresses } from './member-addresses.ts'
+import { type GrpcModule, registerResolver } from './resolver.ts'
+
+/** Options for {@link grpcResolver}. */
+export interface GrpcResolverOptions {
+  /**
+   * The URI scheme of the targets. grpc-js has one resolver per scheme, so give each node in a process its own. A new
+   * channel uses the node that registered the scheme last. Default: `'hearsay'`.
+   */
+  readonly scheme?: string | undefined
+}
+
+/**
+ * A plugin that lets grpc-js clients find their servers among the members. Supports grpc-js 1.13 and 1.14.
+ *
+ * The target `hearsay:///orders?role=api` resolves to the alive and suspected members that have the tags `grpc.orders`
+ * and `role=api`. The value of `grpc.orders` is the server's port, or `host:port`. Calls are balanced round robin, unless
+ * the channel has a `grpc.service_config`. Servers need only the tag, not the plugin.
+ *
+ * @param grpc - The `@grpc/grpc-js` module that your clients use.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if an argument is invalid.
+ * @example
+ * const grpc = await import('@grpc/grpc-js')
+ * await createNode({ join: '10.0.0.1:7946', plugins: [grpcResolver(grpc)] })
+ * const client = new grpc.Client('hearsay:///orders', grpc.credentials.createInsecure())
+ */
+export function grpcResolver(grpc: GrpcModule, options: GrpcResolverOptions = {}): Plugin {
+  if (typeof (grpc as Partial<GrpcModule> | undefined)?.experimental?.registerResolver !== 'function')
+    throw badOption(`the first argument must be the grpc-js module: import * as grpc from '@grpc/grpc-js'`)
+  checkOptionTypes(options, { scheme: ['string'] })
+  const { scheme = 'hearsay' } = options
+  if (!/^[a-z][a-z\d+.-]*$/.test(scheme) || ['dns', 'unix', 'ipv4', 'ipv6'].includes(scheme))
+    throw badOption(`scheme is "${scheme}", but must be a lowercase URI scheme that grpc-js does not use itself`)
+  return {
+    name: `grpc-resolver:${scheme}`,
+    setup(context) {
+      const source = new MemberAddresses(context)
+      context.hook('start', () => registerResolver(grpc, scheme, source))
+      return {}
+    },
+  }
+}

@@ -1,0 +1,107 @@
+import type { HostPort } from '../../base/address.ts'
+import type { AddressSource, ServiceTarget } from './address-source.ts'
+
+/** The parts of `@grpc/grpc-js` that the resolver uses. */
+export interface GrpcModule {
+  readonly Metadata: new () => object
+  readonly status: { readonly UNAVAILABLE: number }
+  readonly experimental: { registerResolver(scheme: string, resolver: never): void }
+}
+
+/** grpc-js 1.14 takes a function, and 1.13 takes an object. */
+type ResolverListener =
+  | ((endpoints: object, attributes: object, serviceConfig: object | null, note: string) => unknown)
+  | {
+      onSuccessfulResolution(list: object, config: object | null, error: null, selector: null, attributes: object): void
+      onError(status: object): void
+    }
+
+/** grpc-js's default, `pick_first`, would send the calls of all clients to the same member. */
+const ROUND_ROBIN = { loadBalancingConfig: [{ round_robin: {} }], methodConfig: [] }
+
+/** Makes grpc-js resolve the targets of a scheme through a source. */
+export function registerResolver(grpc: GrpcModule, scheme: string, source: AddressSource): void {
+  class SchemeResolver extends Resolver {
+    static getDefaultAuthority({ path }: { path: string }): string {
+      return parseTarget(path).service
+    }
+
+    constructor({ path }: { path: string }, listener: ResolverListener, channelOptions: Record<string, unknown>) {
+      const serviceConfig = channelOptions['grpc.service_config'] === undefined ? ROUND_ROBIN : null
+      super(grpc, source, parseTarget(path), listener, serviceConfig)
+    }
+  }
+  grpc.experimental.registerResolver(scheme, SchemeResolver as never)
+}
+
+/** The resolver of one channel. */
+class Resolver {
+  readonly #grpc: GrpcModule
+  readonly #source: AddressSource
+  readonly #target: ServiceTarget
+  readonly #listener: ResolverListener
+  readonly #serviceConfig: object | null
+  #unwatch: (() => void) | undefined
+  /** The addresses that the channel has, joined by spaces. */
+  #reported: string | undefined
+
+  constructor(
+    grpc: GrpcModule,
+    source: AddressSource,
+    target: ServiceTarget,
+    listener: ResolverListener,
+    serviceConfig: object | null,
+  ) {
+    this.#grpc = grpc
+    this.#source = source
+    this.#target = target
+    this.#listener = listener
+    this.#serviceConfig = serviceConfig
+  }
+
+  /**
+   * The source reports changes by itself. Repeating a list whose servers all refuse connections would make grpc-js ask
+   * again at once, in a busy loop. The error must be repeated, because version 1.13 forgets it.
+   */
+  updateResolution(): void {
+    this.#unwatch ??= this.#source.watch(this.#target, (addresses) => this.#report(addresses))
+    if (this.#reported === '') void Promise.resolve().then(() => this.#reportIfEmpty())
+  }
+
+  /** Also called when the channel becomes idle. It then forgets its addresses, and uses this resolver again later. */
+  destroy(): void {
+    this.#unwatch?.()
+    this.#unwatch = undefined
+    this.#reported = undefined
+  }
+
+  #report(addresses: readonly HostPort[]): void {
+    const joined = addresses.map(({ host, port }) => `${host}:${port}`).join(' ')
+    if (joined === this.#reported) return
+    this.#reported = joined
+    const endpoints = addresses.map(({ host, port }) => ({ addresses: [{ host, port }] }))
+    if (typeof this.#listener === 'function') this.#listener({ ok: true, value: endpoints }, {}, this.#configOr(), '')
+    else this.#listener.onSuccessfulResolution(endpoints, this.#serviceConfig, null, null, {})
+    this.#reportIfEmpty()
+  }
+
+  /** An empty list only removes the servers. Without an error, calls would wait for their deadline. */
+  #reportIfEmpty(): void {
+    if (this.#reported !== '') return
+    const { status, Metadata } = this.#grpc
+    const details = this.#source.explainEmpty(this.#target)
+    const error = { code: status.UNAVAILABLE, details, metadata: new Metadata() }
+    if (typeof this.#listener === 'function') this.#listener({ ok: false, error }, {}, this.#configOr(), details)
+    else this.#listener.onError(error)
+  }
+
+  /** Returns the service config as the `StatusOr` that version 1.14 expects. */
+  #configOr(): object | null {
+    return this.#serviceConfig && { ok: true, value: this.#serviceConfig }
+  }
+}
+
+function parseTarget(path: string): ServiceTarget {
+  const [service = '', ...query] = path.split('?')
+  return { service, tags: [...new URLSearchParams(query.join('?'))] }
+}
