@@ -69,10 +69,9 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
         open.counters.handoffTimeouts++
         open.warn('ERR_HANDOFF_TIMEOUT', `${nameOf(context, peer)} ${problem}: ${effect}`)
       })
-      context.onEvent((event) => {
-        const mayAffectWeight = (event.type as string) === 'partition' || (event.type === 'update' && event.member.self)
-        if (mayAffectWeight) for (const open of rings.values()) open.updateWeight()
-      })
+      const updateWeights = (): void => rings.forEach((open) => open.updateWeight())
+      context.membership.swim.on('member-updated', ({ member }) => member.node === node.name && updateWeights())
+      context.onEvent(({ type }) => (type as string) === 'partition' && updateWeights())
 
       // The handoff starts in `leave`, while hooks can still write to stores, and may continue in `drain`.
       context.hook('leave', () => {
