@@ -6,6 +6,7 @@ import {
   INVALIDATION_PROTOCOL,
   INVALIDATION_TAGS,
 } from '../../packages/hearsay/src/protocols/dissemination/invalidation/index.ts'
+import { RING_PROTOCOL, RING_TAGS } from '../../packages/hearsay/src/protocols/sharding/protocol.ts'
 import * as protocols from '../../packages/hearsay/src/protocols/index.ts'
 import {
   AGGREGATION_PROTOCOL,
@@ -284,6 +285,12 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     clock: uint,
     watermark: fc.record({ epoch: uint, ageMs: uint }),
   }),
+  of(RING_PROTOCOL, RING_TAGS.status, {
+    ...{ ring: topic, isOpen: flag, version: uint, weight: float, seen: uint, held: few(uint), wantsReply: flag },
+    claims: few(fc.record({ shard: uint, generation: uint })),
+    members: few(fc.record({ instance: uint, version: uint })),
+  }),
+  of(RING_PROTOCOL, RING_TAGS.load, { ring: topic, load: float }),
   of(HEARTBEAT_PROTOCOL, HEARTBEAT_TAGS.heartbeat, { instanceId: uint, sequence: uint }),
   of(CYCLON_PROTOCOL, CYCLON_TAGS.join, {}),
   of(CYCLON_PROTOCOL, CYCLON_TAGS.walk, { newcomer: peer, hops: uint }),

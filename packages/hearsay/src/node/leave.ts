@@ -16,7 +16,7 @@ export interface LeaveResult {
 
 /** State that a leaving node could not hand over to a peer. */
 export interface UnconfirmedState {
-  /** The kind of state: `'store'`, `'quarantine'`, `'crdt'`, `'topic'`, `'payload'`, `'vote'`, or a plugin's own name. */
+  /** The kind of state: `'store'`, `'quarantine'`, `'crdt'`, `'topic'`, `'payload'`, `'vote'`, `'ring'`, or a plugin's own name. */
   readonly kind: string
   /** The name of the store, CRDT or topic, or the id of the payload. */
   readonly name: string

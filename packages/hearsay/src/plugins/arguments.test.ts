@@ -17,7 +17,7 @@ import {
   TopK,
 } from '../index.ts'
 import { virtualNetwork } from '../testing/index.ts'
-import { cache, endpointState, gossipsub, relay, rumor } from './index.ts'
+import { cache, endpointState, gossipsub, relay, rumor, ring, singleton } from './index.ts'
 
 /** A valid value of a parameter, and values that must be rejected. */
 interface Parameter {
@@ -156,8 +156,17 @@ b.handle('echo', (payload) => payload)
 await net.until(() => gauge.latest !== undefined, 60_000, 1000)
 const { alertmanager } = await net.createNode({ dialect: 'alertmanager' })
 const cacheNode = await net.createNode({ plugins: [cache()] })
+const ringNode = await net.createNode({ plugins: [ring(), singleton()], name: 'owner' })
+const openRing = ringNode.ring('ring', { handle: () => {} })
 const CACHE_KEY = required(text('key', 'x'.repeat(2000), '\ud800'))
 const DURATION = number(1, 0, -1)
+const WAIT = options({ signal: SIGNAL, timeoutMs: DURATION })
+const WEIGHT = number(1, -1, 1e7)
+const OWNERSHIP = {
+  tags: { valid: {}, invalid: [...except('object'), { role: 7 }] },
+  requireQuorum: { valid: false, invalid: [...except('boolean'), true] },
+  handoffTimeoutMs: DURATION,
+}
 
 /** The parameters of every public method that has any, by handle. The tests of topics cover their methods. */
 const API: readonly (readonly [string, object, Readonly<Record<string, readonly Parameter[]>>])[] = [
@@ -323,6 +332,42 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
       clear: [],
     },
   ],
+  [
+    'a node with rings',
+    { ring: ringNode.ring, singleton: ringNode.singleton },
+    {
+      ring: [
+        name('other'),
+        options({
+          ...{ ...OWNERSHIP, handle: CALLBACK, weight: WEIGHT, maxWaiting: number(0, -1, 0.5) },
+          ...{ state: { valid: undefined, invalid: except() }, merge: { valid: undefined, invalid: except() } },
+          balance: { valid: true, invalid: [...except('boolean', 'object'), { intervalMs: 0 }, { unknown: 1 }] },
+          codec: text('json', 'unknown'),
+        }),
+      ],
+      singleton: [name('other'), required(CALLBACK), options(OWNERSHIP)],
+    },
+  ],
+  [
+    'ring',
+    openRing,
+    {
+      ready: [WAIT],
+      owner: [required(text('key'))],
+      owners: [required(text('key')), required(number(1, 0, 1.5))],
+      owns: [required(text('key'))],
+      request: [
+        CACHE_KEY,
+        { valid: 'request', invalid: [() => {}, Symbol('wrong'), HUGE] },
+        options({ signal: SIGNAL, timeoutMs: DURATION, idempotent: FLAG, maxHops: number(1, -1, 0.5) }),
+      ],
+      acquire: [required(text('key')), WAIT],
+      move: [required(text('key')), required(text('owner', 'nobody')), WAIT],
+      setWeight: [required(WEIGHT)],
+      close: [WAIT],
+    },
+  ],
+  ['singleton', ringNode.singleton('singleton', () => {}), { close: [WAIT] }],
   ['rumor', a.rumor, { publish: [required(PAYLOAD), ABORTABLE], messages: [options(STREAM)] }],
   [
     'gossipsub',
@@ -379,7 +424,9 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
 const OTHER_METHODS = new Set(
   `constructor close members stats protocols findings aggregates stores seeds values keys entries scores silences
   notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose unconfirmed knownReplicas
-  review beforeWrite topic topics broadcast trace`.split(/\s+/),
+  handOver stop updateWeight onClaim onProgress flush owner review beforeWrite topic topics broadcast trace`.split(
+    /\s+/,
+  ),
 )
 
 /** Calls a method, and runs a generator that it returns up to its first item. */

@@ -29,7 +29,9 @@ export interface RingApi {
 /** Options for `node.ring()`. */
 export interface RingOptions<Request = unknown, Response = unknown, State = unknown> {
   /** Handles the requests for the keys that this node owns. Handlers run concurrently, even for one key. */
-  readonly handle?: ((key: string, request: Request, context: RequestContext) => Response | Promise<Response>) | undefined
+  readonly handle?:
+    | ((key: string, request: Request, context: RequestContext) => Response | Promise<Response>)
+    | undefined
   /** The state that moves with its keys: a `Map`, or your own hooks. Default: none. */
   readonly state?: RingState<State> | undefined
   /**

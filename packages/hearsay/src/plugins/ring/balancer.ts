@@ -74,11 +74,13 @@ export class Balancer {
     const loads = [...this.#requestsByShard]
       .filter(([shard]) => ownership.isOwner(shard))
       .map(([shard, count]) => ({ shard, load: (1000 * count) / intervalMs }))
-    for (const [shard, idle] of this.#accepted) this.#accepted.set(shard, this.#requestsByShard.has(shard) ? 0 : idle + 1)
+    for (const [shard, idle] of this.#accepted)
+      this.#accepted.set(shard, this.#requestsByShard.has(shard) ? 0 : idle + 1)
     this.#requestsByShard = new Map()
     run(() => ownership.unclaim((shard) => (this.#accepted.get(shard) ?? 0) >= IDLE_INTERVALS))
     for (const shard of this.#accepted.keys()) if (!ownership.self.claims.has(shard)) this.#accepted.delete(shard)
-    for (const [name, { at }] of this.#reports) if (host.now() - at > REPORT_INTERVALS * intervalMs) this.#reports.delete(name)
+    for (const [name, { at }] of this.#reports)
+      if (host.now() - at > REPORT_INTERVALS * intervalMs) this.#reports.delete(name)
     if (ownership.self.weight === 0) return
 
     const total = loads.reduce((sum, { load }) => sum + load, 0)

@@ -32,7 +32,12 @@ export class RingClient {
   async request(key: string, request: unknown, options: RingRequestOptions): Promise<unknown> {
     const { settings, counters } = this.#ring
     checkKey(key)
-    checkOptionTypes(options, { signal: ['object'], timeoutMs: ['number'], idempotent: ['boolean'], maxHops: ['number'] })
+    checkOptionTypes(options, {
+      signal: ['object'],
+      timeoutMs: ['number'],
+      idempotent: ['boolean'],
+      maxHops: ['number'],
+    })
     checkDelay('timeoutMs', options.timeoutMs)
     checkCount('maxHops', options.maxHops ?? 0, 0)
     const writer = writerFor(settings.name)
@@ -76,7 +81,8 @@ export class RingClient {
           break
         }
         if (reply[0] === REPLIES.served) return reply.subarray(1)
-        if (reply[0] === REPLIES.busy) throw fail('ERR_BUSY', `was refused: too many requests wait on ${member} for a handoff`)
+        if (reply[0] === REPLIES.busy)
+          throw fail('ERR_BUSY', `was refused: too many requests wait on ${member} for a handoff`)
         if (reply[0] === REPLIES.noHandler)
           throw fail('ERR_NO_HANDLER', `has no handler on ${member}: give that member "handle", or "weight: 0"`)
         obstacle = `${tried.join(', ')} disagree with this node about the owner`

@@ -14,8 +14,12 @@ export interface RingReport extends RingStats {
 
 /** Asks all live hearsay members for their rings. A member without the plugin, or that does not answer, has none. */
 export async function describeRings(node: BaseNode & RpcApi, timeoutMs = 2000): Promise<Map<string, RingReport[]>> {
-  const members = node.members().filter(({ instance, status }) => instance !== undefined && status !== 'failed' && status !== 'left')
+  const members = node
+    .members()
+    .filter(({ instance, status }) => instance !== undefined && status !== 'failed' && status !== 'left')
   const describe = async (name: string): Promise<RingReport[]> =>
     decodeStructured(await node.request(name, DESCRIBE_METHOD, '', { timeoutMs })) as RingReport[]
-  return new Map(await Promise.all(members.map(async ({ name }) => [name, await describe(name).catch(() => [])] as const)))
+  return new Map(
+    await Promise.all(members.map(async ({ name }) => [name, await describe(name).catch(() => [])] as const)),
+  )
 }

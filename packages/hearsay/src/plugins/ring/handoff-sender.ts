@@ -148,7 +148,13 @@ export class HandoffSender {
     return !(await outcomes).includes(OUTCOMES.refused)
   }
 
-  async #move(key: string, read: Promise<unknown>, owner: string, batch: Batch, state: RingState<unknown>): Promise<void> {
+  async #move(
+    key: string,
+    read: Promise<unknown>,
+    owner: string,
+    batch: Batch,
+    state: RingState<unknown>,
+  ): Promise<void> {
     const { host, settings, counters, warn } = this.#ring
     let outcome: number | undefined = OUTCOMES.installed
     try {
@@ -173,7 +179,8 @@ export class HandoffSender {
     if (outcome === OUTCOMES.installed) return this.#finish(key)
     this.#onProgress()
     const isPaced = outcome === OUTCOMES.refused && (await batch.outcomes).includes(OUTCOMES.refused)
-    if (isPaced) this.enqueue(key) // its queue backs off
+    if (isPaced)
+      this.enqueue(key) // its queue backs off
     else host.schedule(MAX_BACKOFF_MS, () => this.enqueue(key))
   }
 

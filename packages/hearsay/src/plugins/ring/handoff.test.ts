@@ -55,7 +55,8 @@ describe('ring: handoff', () => {
         const action = workers.length < 2 ? 0 : rng.next() % 4
         const worker = pick(workers)
         if (action === 0) workers.push(await start(`new-${step}`))
-        else if (action === 1) leaves.push(...workers.splice(workers.indexOf(worker), 1).map(({ node }) => node.leave()))
+        else if (action === 1)
+          leaves.push(...workers.splice(workers.indexOf(worker), 1).map(({ node }) => node.leave()))
         else if (action === 2) worker.ring.setWeight(pick([0, 1, 5]))
         else anchor.ring.move(pick(keys), worker.name).catch(() => {})
         await net.advance(pick([0, 3, 20, 100, 1000]))
@@ -63,7 +64,10 @@ describe('ring: handoff', () => {
       stop()
       for (const [key, requests] of results) {
         const counts = (await net.settle(Promise.all(requests))) as number[]
-        expect(counts.sort((a, b) => a - b), key).toEqual(requests.map((_, i) => i + 1))
+        expect(
+          counts.sort((a, b) => a - b),
+          key,
+        ).toEqual(requests.map((_, i) => i + 1))
       }
       expect(await net.settle(Promise.all(leaves))).toEqual(leaves.map(() => ({ unconfirmed: [] })))
       await net.advance(3000)
@@ -154,7 +158,9 @@ describe('ring: handoff', () => {
     const cluster = new CounterRing()
     const { net } = cluster
     const faulty = (counts: Map<string, number>): object => ({
-      state: hooks(counts, { [hook]: (key: string, count: number) => (key === 'bad' ? fault() : counts[hook](key, count)) }),
+      state: hooks(counts, {
+        [hook]: (key: string, count: number) => (key === 'bad' ? fault() : counts[hook](key, count)),
+      }),
     })
     const a = await cluster.add('a', side === 'old' ? faulty : {})
     const keys = keysOf(100)
@@ -189,7 +195,9 @@ describe('ring: handoff', () => {
     expect(await cluster.net.settle(left)).toEqual({ unconfirmed: [] })
   })
 
-  const steps = ['before get', 'during get', 'during set', 'during delete'].map((step, i) => [step, 50 + 1000 * i] as const)
+  const steps = ['before get', 'during get', 'during set', 'during delete'].map(
+    (step, i) => [step, 50 + 1000 * i] as const,
+  )
   describe.each(['old', 'new'] as const)('if the %s owner', (victim) => {
     it.each(['crashes', 'freezes'].flatMap((fault) => steps.map(([step, atMs]) => [fault, step, atMs] as const)))(
       '%s %s, one member serves the key within the timeout',

@@ -55,7 +55,9 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
       serve(METHODS.handoff, new Uint8Array(0), (open, reader, { from }) => open.receiver.receive(reader, from))
       serve(METHODS.claim, Uint8Array.of(0), (open, reader) => Uint8Array.of(Number(open.onClaim(reader))))
       handle(DESCRIBE_METHOD, () =>
-        encodeStructured([...rings.values()].map((open) => ({ ...open.stats(), claims: open.context.ownership.self.claims }))),
+        encodeStructured(
+          [...rings.values()].map((open) => ({ ...open.stats(), claims: open.context.ownership.self.claims })),
+        ),
       )
 
       mounted.on('progress', ({ ring: name }) => rings.get(name)?.onProgress())
@@ -79,7 +81,10 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
         const handovers = [...rings.values()].map((open) => open.handOver({}))
         return handovers.length === 0 ? undefined : Promise.all(handovers).then(() => {})
       })
-      context.hook('drain', async (drain) => void (await Promise.all([...rings.values()].map((open) => finish(open, drain)))))
+      context.hook(
+        'drain',
+        async (drain) => void (await Promise.all([...rings.values()].map((open) => finish(open, drain)))),
+      )
       context.hook('closing', () => {
         for (const open of rings.values()) open.stop()
       })
@@ -91,11 +96,20 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
           if (isLeaving) throw new HearsayError('ERR_CLOSED', 'cannot open a ring, because the node is leaving')
           checkName('ring', name)
           const settings = ringSettings(name, options as RingOptions)
-          if (rings.has(name)) throw badOption(`ring "${name}" is already open on this node: reuse it, or close it first`)
+          if (rings.has(name))
+            throw badOption(`ring "${name}" is already open on this node: reuse it, or close it first`)
           if (settings.requireQuorum && quorum === undefined)
             throw badOption('requireQuorum needs the node option "partition", such as { expected: 3 }')
           const ownership = run(() => mounted.layer.open(name, 0, settings.handoffTimeoutMs))
-          const counters = { requests: 0, failed: 0, served: 0, keysSent: 0, keysReceived: 0, handoffTimeouts: 0, conflicts: 0 }
+          const counters = {
+            requests: 0,
+            failed: 0,
+            served: 0,
+            keysSent: 0,
+            keysReceived: 0,
+            handoffTimeouts: 0,
+            conflicts: 0,
+          }
           const warn = (code: string, message: string): void =>
             context.warn({ code, message: `ring "${name}": ${message}`, peer: `ring ${name}` })
           const open = new OpenRing(

@@ -124,7 +124,8 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     this.#assertOpen()
     const hold = isKnown && (await this.server.admit(key, { signal, timeoutMs: deadline - host.now() }))
     if (typeof hold === 'object') return hold.release
-    if (hold === 'busy') throw new HearsayError('ERR_BUSY', `too many requests wait for a handoff in ring "${this.name}"`)
+    if (hold === 'busy')
+      throw new HearsayError('ERR_BUSY', `too many requests wait for a handoff in ring "${this.name}"`)
     if (hold !== 'moved')
       throw new HearsayError('ERR_TIMEOUT', `key "${key}" of ring "${this.name}" did not arrive within ${timeoutMs} ms`)
     if (!hasOwners()) throw emptyRing(this.name)
@@ -164,7 +165,8 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     const { ownership, counters } = this.context
     const hasNoOwner = (): boolean => ownership.isReady && ownership.placement.candidates.length === 0
     const isDone = (): boolean =>
-      this.#scanned === ownership.placement && (this.#sender.outgoing.size === 0 || (hasNoOwner() && !this.#sender.isBusy))
+      this.#scanned === ownership.placement &&
+      (this.#sender.outgoing.size === 0 || (hasNoOwner() && !this.#sender.isBusy))
     const wasLeaving = this.#isLeaving
     this.#isLeaving = true
     this.updateWeight()
@@ -235,7 +237,8 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     if (before.length !== after.length || before.some((owner, i) => owner !== after[i])) {
       const previousOwner = (key: string): string | undefined => previous.owner(shardOf(key))?.name
       this.#isReadyDue = true
-      if (this.listenerCount('change') > 0) safely(() => this.emit('change', { members: this.members(), previousOwner }))
+      if (this.listenerCount('change') > 0)
+        safely(() => this.emit('change', { members: this.members(), previousOwner }))
     }
     this.onProgress()
   }
@@ -261,7 +264,12 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     })
   }
 
-  async #askToClaim(member: string, shards: readonly number[], isOffer: boolean, options: RequestOptions): Promise<void> {
+  async #askToClaim(
+    member: string,
+    shards: readonly number[],
+    isOffer: boolean,
+    options: RequestOptions,
+  ): Promise<void> {
     const isOwner = (): boolean => this.context.ownership.placement.candidates.some(({ name }) => name === member)
     const writer = writerFor(this.name)
     writer.byte(Number(isOffer))

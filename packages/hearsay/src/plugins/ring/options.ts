@@ -55,13 +55,13 @@ export function ringSettings(name: string, options: RingOptions): RingSettings {
 /** @throws {HearsayError} `ERR_BAD_OPTION` */
 export function checkWeight(weight: number): number {
   if (typeof weight === 'number' && weight >= 0 && weight <= MAX_WEIGHT) return weight
-  throw badOption(`weight is ${String(weight)}, but must be a number from 0 to ${MAX_WEIGHT}`)
+  throw badOption(`weight is ${describe(weight)}, but must be a number from 0 to ${MAX_WEIGHT}`)
 }
 
 /** @throws {HearsayError} `ERR_BAD_OPTION` */
 export function checkCount(name: string, count: number, min: number): void {
   if (Number.isInteger(count) && count >= min) return
-  throw badOption(`${name} is ${String(count)}, but must be an integer of at least ${min}`)
+  throw badOption(`${name} is ${describe(count)}, but must be an integer of at least ${min}`)
 }
 
 function balanceSettings(options: BalanceOptions): BalanceSettings {
@@ -71,4 +71,8 @@ function balanceSettings(options: BalanceOptions): BalanceSettings {
     minLoad: { min: 0, max: Number.MAX_VALUE },
   }
   return resolveNumericOptions('balance', { intervalMs: 5000, tolerance: 0.25, minLoad: 10 }, limits, options)
+}
+
+function describe(value: unknown): string {
+  return typeof value === 'number' ? String(value) : `of type ${typeof value}`
 }

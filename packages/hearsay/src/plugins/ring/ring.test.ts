@@ -22,7 +22,9 @@ describe('ring: owners', () => {
       const replicas = gateway.ring.owners(key, 2)
       expect(replicas[0]).toBe(gateway.ring.owner(key))
       expect(replicas.map(({ zone }) => zone).sort()).toEqual(['z1', 'z2'])
-      expect(cluster.live.filter((member) => member.ring.owns(key)).map(({ name }) => name)).toEqual([replicas[0]?.name])
+      expect(cluster.live.filter((member) => member.ring.owns(key)).map(({ name }) => name)).toEqual([
+        replicas[0]?.name,
+      ])
     }
     expect(a.ring.owners('x', 9)).toHaveLength(3)
   })
@@ -131,7 +133,9 @@ describe('ring: requests', () => {
   it('does not answer a request with the reply to one from before a restart', async () => {
     const cluster = new CounterRing()
     const { net } = cluster
-    await cluster.add('owner', { handle: async (_, request) => (await net.sleep(request === 'old' ? 3000 : 6000), request) })
+    await cluster.add('owner', {
+      handle: async (_, request) => (await net.sleep(request === 'old' ? 3000 : 6000), request),
+    })
     const caller = await cluster.add('caller', { weight: 0 })
     caller.ring.request('key', 'old').catch(() => {})
     await net.advance(100)

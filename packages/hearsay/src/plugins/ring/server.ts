@@ -80,7 +80,8 @@ export class RingServer {
     if (isThenable(admission)) hold = await admission.catch(() => undefined)
     else hold = admission
     if (hold === 'busy') return reply(REPLIES.busy)
-    if (typeof hold !== 'object') return reply(REPLIES.moved, encodeUtf8(ownership.placement.owner(shardOf(key))?.name ?? ''))
+    if (typeof hold !== 'object')
+      return reply(REPLIES.moved, encodeUtf8(ownership.placement.owner(shardOf(key))?.name ?? ''))
     try {
       if (settings.handle === undefined) return reply(REPLIES.noHandler)
       const context = new HandlerContext(call)

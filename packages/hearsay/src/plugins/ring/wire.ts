@@ -6,7 +6,7 @@ import { type Codec, encodeValue } from '../shared/codec.ts'
 const MAX_KEY_BYTES = 1024
 const MAX_VALUE_BYTES = 15 * 1024 * 1024
 
-/** The rpc methods of rings. Each payload starts with the ring's name. See docs/reference/wire.md. */
+/** The rpc methods of rings. Each payload starts with the ring's name. */
 export const METHODS = {
   request: 'hearsay.ring.request',
   handoff: 'hearsay.ring.handoff',

@@ -34,7 +34,9 @@ export function singleton(): Plugin<SingletonApi> {
           if (runners.has(name)) throw badOption(`singleton "${name}" already exists on this node: close it first`)
           const { handoffTimeoutMs = 10_000 } = options
           const election = rings.ring(`singleton:${name}`, { ...options, handoffTimeoutMs })
-          const runner = new SingletonRunner(context, name, election, task, handoffTimeoutMs, () => runners.delete(name))
+          const runner = new SingletonRunner(context, name, election, task, handoffTimeoutMs, () =>
+            runners.delete(name),
+          )
           runners.set(name, runner)
           return runner
         },

@@ -84,7 +84,10 @@ describe('singleton', () => {
     await net.until(() => running().length === 2, 30_000)
     const successor = running().find((other) => other !== holder) as Candidate
     successor.job.on('stop', () => expect.unreachable())
-    net.partition([holder.node], net.nodes.filter((node) => node !== holder.node)) // it must not need to be told
+    net.partition(
+      [holder.node],
+      net.nodes.filter((node) => node !== holder.node),
+    ) // it must not need to be told
     net.resume(holder.node)
     await net.settle(once(holder.job, 'stop'), 5)
     net.heal()
@@ -121,7 +124,10 @@ describe('singleton', () => {
     for (const name of ['a', 'b', 'c']) await add(name, { requireQuorum: true }, { partition: { expected: 3 } })
     await net.until(() => running().length === 1, 60_000, 100)
     const [holder] = running() as [Candidate]
-    net.partition([holder.node], all.filter((other) => other !== holder).map(({ node }) => node))
+    net.partition(
+      [holder.node],
+      all.filter((other) => other !== holder).map(({ node }) => node),
+    )
     await net.advance(60_000)
     expect(running()).toHaveLength(1)
     expect(holder.job.isRunning).toBe(false)
@@ -142,7 +148,9 @@ describe('singleton', () => {
   it('restarts a task that throws with a backoff, and not one that returns', async () => {
     const { net, add } = createCluster()
     const starts: number[] = []
-    const { node, job } = await add('a', { task: () => (starts.push(Math.round(net.now / 1000)) < 4 ? JSON.parse('{') : 0) })
+    const { node, job } = await add('a', {
+      task: () => (starts.push(Math.round(net.now / 1000)) < 4 ? JSON.parse('{') : 0),
+    })
     const warning = once(node, 'warning')
     await net.advance(100_000)
     expect(starts).toEqual([0, 1, 3, 7])
