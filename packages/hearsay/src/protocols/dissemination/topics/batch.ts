@@ -18,6 +18,16 @@ export function lastOf({ first, count }: Batch): number {
   return first + count - 1
 }
 
+/** Returns the part of a well-formed batch that follows `sequence`, which must precede its last message. */
+export function tailOf(batch: Batch, sequence: number): Batch {
+  const { first, count, after, payloads } = batch
+  const skipped = sequence + 1 - first
+  if (skipped <= 0) return batch
+  const reader = new VarintReader(payloads)
+  for (let i = 0; i < skipped; i++) reader.skip(reader.next())
+  return { first: first + skipped, count: count - skipped, after, payloads: payloads.subarray(reader.at) }
+}
+
 /** Encodes the `payloads` of a batch, in a buffer of its own unless a slab is given. */
 export function joinPayloads(payloads: readonly Uint8Array[], slab?: Slab): Uint8Array {
   let size = 0

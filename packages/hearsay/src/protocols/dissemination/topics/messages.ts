@@ -18,6 +18,8 @@ export const MAX_PAYLOAD_BYTES: number = 16 * 1024 * 1024
 export const MAX_TOPIC_BYTES = 128
 /** The most topics that one node can subscribe to. */
 export const MAX_SUBSCRIPTIONS = 100_000
+/** The highest sequence number that a subscriber accepts. It is well below the codec's limit, so that its successor can be sent. */
+export const MAX_SEQUENCE = 0x10_0000_0000_0000
 /** The most causal dependencies of one batch. */
 export const MAX_DEPENDENCIES = 512
 /** The most subscribers that one batch can name for forwarding. */
@@ -120,7 +122,7 @@ export interface Status {
   readonly start?: number | undefined
   /** In response to `since`: the sender cannot tell, because it has dropped messages from around that time. */
   readonly isStartLost: boolean
-  /** From the publisher: a sequence number that the receiver has acknowledged, but that was never published. */
+  /** From the publisher: a sequence number that the receiver has acknowledged or requested, but that was never published. */
   readonly rejected?: number | undefined
 }
 

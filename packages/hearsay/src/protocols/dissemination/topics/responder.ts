@@ -43,7 +43,10 @@ export function respond(context: TopicContext, to: PeerId, stream: HeldStream, {
     router.send(to, { ...header, ...batch }, 'connection')
   }
   const isStartLost = since !== undefined && start === undefined
-  router.send(to, { ...status, isResponse: true, start, isStartLost }, batches.length > 0 ? 'connection' : 'datagram')
+  const rejected =
+    publisher === context.instance && range !== undefined && range.last > log.head ? range.last : undefined
+  const response = { ...status, isResponse: true, start, isStartLost, rejected }
+  router.send(to, response, batches.length > 0 ? 'connection' : 'datagram')
   const inFlightMs = batches.reduce((bytes, { payloads }) => bytes + payloads.length, 0) / MIN_BYTES_PER_MS
   if (inFlightMs >= 100) (log.responses ??= new Map()).set(to, { first, until: env.now() + inFlightMs })
 }

@@ -1,5 +1,5 @@
 import type { PeerId } from '../../../core/env.ts'
-import { costOf, isWellFormed, lastOf, streamId, WINDOW } from './batch.ts'
+import { costOf, isWellFormed, lastOf, streamId, tailOf, WINDOW } from './batch.ts'
 import { isRetryDue, type TopicContext } from './context.ts'
 import type { DropEvent, GapEvent, StreamInfo } from './events.ts'
 import {
@@ -9,6 +9,7 @@ import {
   type Hello,
   MAX_ACKS,
   MAX_DEPENDENCIES,
+  MAX_SEQUENCE,
   type Request,
   type Status,
   TOPIC_TAGS,
@@ -47,6 +48,8 @@ interface Subscription {
   readonly streams: Map<RemotePublisher, Stream>
   /** The streams whose next batch waits for a causal dependency. */
   readonly blocked: Set<Stream>
+  /** When a batch was last released without its dependencies, because they had not arrived in time. */
+  timedOutAt: number
 }
 
 /** A batch that has arrived, but has not been released in order. */
@@ -83,6 +86,10 @@ class Stream implements StreamInfo {
   witness: PeerId | undefined
   /** Whether another member has said that it no longer has the missing messages. */
   isExpired = false
+  /** Whether the log has skipped to a position that the publisher has yet to confirm. */
+  isUnverified = false
+  /** The last message that was released. */
+  released = 0
   /** When the last message was released, and since when the next one has waited for a dependency. */
   releasedAt = Number.NEGATIVE_INFINITY
   blockedAt = 0
@@ -109,6 +116,18 @@ class Stream implements StreamInfo {
   get isMissing(): boolean {
     if (this.log === undefined) return this.floor === undefined || this.floor < this.head
     return this.log.head < this.head && !this.pending.has(this.log.head + 1)
+  }
+
+  /** Whether a request is needed: for missing messages, or for the publisher to confirm the position. */
+  get needsRequest(): boolean {
+    return this.isMissing || (this.isUnverified && this.source.peer !== undefined)
+  }
+
+  /** The last sequence number that has arrived, or has been skipped. */
+  get lastPresent(): number {
+    let last = this.log?.head ?? 0
+    for (const batch of this.pending.values()) last = Math.max(last, lastOf(batch))
+    return last
   }
 
   /** The first sequence number that has arrived out of order, or else the first that is not known to exist. */
@@ -163,7 +182,8 @@ export class Subscriber implements PublisherListener {
       return this.#unblock(known)
     }
     const [since, version] = [this.#context.clock(), this.announcer.onChange(topic)]
-    this.#subscriptions.set(topic, { topic, since, version, isCausal, streams: new Map(), blocked: new Set() })
+    const causal = { isCausal, blocked: new Set<Stream>(), timedOutAt: Number.NEGATIVE_INFINITY }
+    this.#subscriptions.set(topic, { topic, since, version, streams: new Map(), ...causal })
   }
 
   unsubscribe(topic: string): void {
@@ -179,7 +199,7 @@ export class Subscriber implements PublisherListener {
       ({ source, releasedAt }) => releasedAt >= (source.peer === undefined ? oldest : 0),
     )
     if (streams.length > MAX_DEPENDENCIES) streams.sort((a, b) => b.releasedAt - a.releasedAt).length = MAX_DEPENDENCIES
-    return streams.map(({ publisher, log }) => ({ publisher, sequence: (log as BatchLog).head }))
+    return streams.map(({ publisher, released }) => ({ publisher, sequence: released }))
   }
 
   /** Returns how many publishers have had a message released on a topic within the last `withinMs` milliseconds. */
@@ -214,6 +234,8 @@ export class Subscriber implements PublisherListener {
   onData(from: PeerId, data: Data): void {
     const { counters, tracer, router, peers, clock } = this.#context
     if (!isWellFormed(data)) return this.#drop('ERR_BAD_PACKET')
+    if (lastOf(data) > MAX_SEQUENCE || data.after.some(({ sequence }) => sequence > MAX_SEQUENCE))
+      return this.#drop('ERR_OUT_OF_RANGE')
     if (data.forward.length > 0) {
       const forward = [...new Set(data.forward)].filter((peer) => peers.includes(peer))
       router.multicast(forward, { ...data, hops: data.hops + 1, forward: [] })
@@ -223,21 +245,24 @@ export class Subscriber implements PublisherListener {
     if (subscription === undefined || publisher?.name === undefined) return // the publisher will follow up
     if (data.isBestEffort) return this.#onBestEffort(from, publisher.name, data)
     const stream = this.#stream(subscription, publisher)
-    const { first, count, after, payloads } = data
-    if (first <= (stream.log?.head ?? 0) || stream.pending.has(first)) {
-      counters.duplicates += count
+    const position = stream.log?.head ?? 0
+    // a forged number can leave the stream in the middle of a real batch
+    const unseen = lastOf(data) > position ? tailOf(data, position) : undefined
+    if (unseen === undefined || stream.pending.has(unseen.first)) {
+      counters.duplicates += data.count
       tracer.onDuplicate(stream.id, data)
       return this.#ackLater(stream)
     }
+    const { first, count, after, payloads } = unseen
     const isLive = data.hops > 0
     // a live batch was sent because the publisher knew of the subscription, so the stream starts no later
     if (stream.log === undefined && first === 1 && isLive) this.#open(stream, 0)
     if (stream.log !== undefined && first > stream.head + MAX_STEP) return this.#drop('ERR_OUT_OF_RANGE')
     stream.head = Math.max(stream.head, lastOf(data))
-    if (this.#hasRoomFor(stream, data)) {
+    if (this.#hasRoomFor(stream, unseen)) {
       const hops = isLive ? data.hops : undefined
       stream.pending.set(first, { first, count, after, payloads, at: clock() - data.ageMs, hops, isNew: true })
-      this.#addPending(stream, costOf(data))
+      this.#addPending(stream, costOf(unseen))
       tracer.onArrival(stream.id, data, from, hops)
     } else this.#drop('ERR_OVERLOADED') // it is requested again when there is room
     this.#advance(stream)
@@ -254,6 +279,7 @@ export class Subscriber implements PublisherListener {
     const stream = this.#stream(subscription, publisher)
     const before = stream.log?.head
     if (status.first > status.head + 1 || (status.start ?? 0) > status.head) return this.#drop('ERR_BAD_PACKET')
+    if (status.head > MAX_SEQUENCE) return this.#drop('ERR_OUT_OF_RANGE')
     const since = Math.max(0, Math.floor(status.clock - (this.#context.clock() - subscription.since)))
     // the status that the request was based on had been delayed, so the response starts too early
     const isEarly = status.isResponse && stream.asked?.peer === from && since > stream.asked.since + MAX_EARLY_MS
@@ -323,7 +349,10 @@ export class Subscriber implements PublisherListener {
   onReturned(publisher: RemotePublisher): void {
     this.#departures.delete(publisher)
     this.announcer.onReturned(publisher.peer as PeerId, publisher.instance)
-    for (const stream of this.#sources.get(publisher)?.streams ?? []) stream.ticks = 0
+    for (const stream of this.#sources.get(publisher)?.streams ?? []) {
+      stream.ticks = 0
+      this.#track(stream)
+    }
   }
 
   onEvicted(publisher: RemotePublisher): void {
@@ -393,10 +422,18 @@ export class Subscriber implements PublisherListener {
     this.#buffered += cost
   }
 
+  #discardPending(stream: Stream, first: number): void {
+    const batch = stream.pending.get(first)
+    if (batch === undefined) return
+    stream.pending.delete(first)
+    this.#addPending(stream, -costOf(batch))
+  }
+
   #onPublisherStatus(stream: Stream, { head, first, start, isStartLost, isResponse, rejected }: Status): void {
-    if (rejected !== undefined && rejected === stream.log?.head && head < rejected) this.#rewind(stream, head)
+    if (rejected !== undefined && head < rejected) this.#onRejected(stream, rejected, head)
+    if (head >= (stream.log?.head ?? 0)) stream.isUnverified = false
     // a response corrects a wrong head, which would otherwise be requested for ever
-    stream.head = isResponse ? head : Math.max(stream.head, head)
+    stream.head = Math.max(head, isResponse ? stream.lastPresent : stream.head)
     if (stream.log === undefined && start !== undefined) this.#open(stream, start)
     else if (stream.log === undefined && isStartLost) this.#skipTo(stream, first)
     this.#release(stream)
@@ -410,7 +447,10 @@ export class Subscriber implements PublisherListener {
   #onPeerStatus(from: PeerId, stream: Stream, { head, first, start, isStartLost }: Status): void {
     // a peer that has nothing newer may be behind, and so cannot tell where the subscription starts
     if (stream.log === undefined && start === head) stream.floor = Math.max(stream.floor ?? 0, head)
-    else if (stream.log === undefined && start !== undefined) this.#open(stream, start)
+    else if (stream.log === undefined && start !== undefined) {
+      stream.isUnverified = true
+      this.#open(stream, start)
+    }
     const next = (stream.log?.head ?? stream.floor ?? 0) + 1
     if (head < next) return
     stream.head = Math.max(stream.head, head)
@@ -440,14 +480,22 @@ export class Subscriber implements PublisherListener {
     this.#restart(stream, next - 1, now)
   }
 
-  /** Returns a stream to the publisher's head, after another member has sent batches that the publisher never did. */
-  #rewind(stream: Stream, head: number): void {
+  /**
+   * Undoes what another member has sent in the publisher's name, from `rejected` on. A status alone is no proof of
+   * that, because real batches can overtake it.
+   */
+  #onRejected(stream: Stream, rejected: number, head: number): void {
+    for (const first of stream.pending.keys()) {
+      if (first <= rejected) continue
+      this.#discardPending(stream, first)
+      this.#drop('ERR_OUT_OF_RANGE')
+    }
+    if (rejected !== stream.log?.head) return
     this.#gap(stream.topic, 'lost', stream.source.name) // real messages may have been taken for duplicates
-    this.#context.retention.clear(stream.log as BatchLog)
-    this.#addPending(stream, -stream.pendingCost)
-    stream.pending.clear()
+    this.#context.retention.clear(stream.log)
     stream.subscription.blocked.delete(stream)
     stream.head = stream.consumed = head
+    stream.released = Math.min(stream.released, head)
     this.#restart(stream, head, this.#context.clock())
   }
 
@@ -457,11 +505,7 @@ export class Subscriber implements PublisherListener {
     stream.ticks = 0
     stream.isExpired = false
     if (stream.unconsumedCost === 0) stream.consumed = head
-    for (const batch of stream.pending.values()) {
-      if (batch.first > head) continue
-      stream.pending.delete(batch.first)
-      this.#addPending(stream, -costOf(batch))
-    }
+    for (const first of stream.pending.keys()) if (first <= head) this.#discardPending(stream, first)
     this.#ackLater(stream)
   }
 
@@ -484,8 +528,7 @@ export class Subscriber implements PublisherListener {
     const { log, pending, subscription } = stream
     const before = log?.head
     const next = (): PendingBatch | undefined => log && pending.get(log.head + 1)
-    let batch = next()
-    for (; batch !== undefined; batch = next()) {
+    for (let batch = next(); batch !== undefined; batch = next()) {
       if (subscription.isCausal && this.#mustWait(stream, batch)) break
       const cost = costOf(batch)
       subscription.blocked.delete(stream)
@@ -494,20 +537,29 @@ export class Subscriber implements PublisherListener {
       stream.unconsumedCost += cost
       stream.ticks = 0
       stream.isExpired = false
+      stream.released = lastOf(batch)
       stream.releasedAt = clock()
+      // a forged batch that begins inside this one would pass for the end of every later hole
+      for (let i = 1; i < batch.count && pending.size > 0; i++) this.#discardPending(stream, batch.first + i)
       // a copy, because the application may modify the payloads, and they are a view of a larger buffer
       retention.append(log as BatchLog, { ...batch, payloads: batch.payloads.slice() }, batch.at)
       this.#emit(stream, batch, true)
     }
-    if (batch !== undefined || stream.isMissing) {
-      this.#incomplete.add(stream)
-      this.#context.wake()
-    } else this.#incomplete.delete(stream)
+    this.#track(stream)
     return log?.head !== before
   }
 
+  /** Keeps a stream under repair for as long as it waits for something. */
+  #track(stream: Stream): void {
+    const { log, pending } = stream
+    if (stream.needsRequest || (log !== undefined && pending.has(log.head + 1))) {
+      this.#incomplete.add(stream)
+      this.#context.wake()
+    } else this.#incomplete.delete(stream)
+  }
+
   /** Returns whether a batch has dependencies that have not been released, and starts looking for them. */
-  #mustWait(stream: Stream, { after }: Batch): boolean {
+  #mustWait(stream: Stream, { after, at }: PendingBatch): boolean {
     const { instance, clock, options } = this.#context
     const { subscription } = stream
     let mustWait = false
@@ -524,7 +576,11 @@ export class Subscriber implements PublisherListener {
     if (!mustWait) return false
     if (!subscription.blocked.has(stream)) stream.blockedAt = clock()
     subscription.blocked.add(stream)
-    return clock() - stream.blockedAt < 2 * options.retentionMs // by then, a real dependency is delivered or lost
+    // the batches that were queued during a timeout do not each start another, or the backlog would never end
+    const since = at <= subscription.timedOutAt ? at : stream.blockedAt
+    if (clock() - since < 2 * options.retentionMs) return true // by then, a real dependency is delivered or lost
+    subscription.timedOutAt = clock()
+    return false
   }
 
   #emit(stream: Stream, batch: PendingBatch, isInOrder: boolean): void {
@@ -543,10 +599,11 @@ export class Subscriber implements PublisherListener {
   #repair(stream: Stream): void {
     const { router, peers } = this.#context
     const { source, witness } = stream
-    if (!stream.isMissing) return this.#advance(stream)
+    if (!stream.needsRequest) return this.#advance(stream)
     if (stream.unconsumedCost > WINDOW) return
     const ticks = ++stream.ticks
     if (this.#isBeyondRepair(stream)) {
+      stream.isUnverified = true
       this.#skipTo(stream, stream.nextPresent)
       return this.#advance(stream)
     }
