@@ -1,5 +1,5 @@
 import { randomInt, Rng } from '../../packages/hearsay/src/base/rng.ts'
-import { type Cache, cache } from '../../packages/hearsay/src/plugins/index.ts'
+import { type Cache, cache, HearsayError } from '../../packages/hearsay/src/plugins/index.ts'
 import { virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 
@@ -16,6 +16,10 @@ export interface FaultOutcome extends RunOutcome {
   readonly maxStaleMs: number
   /** The reads of entries that were older than the bound, which only a confirmed cache serves. */
   readonly oldHits: number
+}
+
+function ignoreClosed(error: unknown): void {
+  if (!(error instanceof HearsayError && error.code === 'ERR_CLOSED')) throw error
 }
 
 interface Row {
@@ -54,7 +58,7 @@ export async function runFaults(seed: number, maxStaleMs: number = MAX_STALE_MS)
     for (const [key, times] of writes.entries()) {
       const row = rows.get(`${key}`)
       if (row === undefined) {
-        if (int(4) === 0) void rows.wrap(`${key}`, () => ({ version: times.length, loadedAt: net.now }))
+        if (int(4) === 0) rows.wrap(`${key}`, () => ({ version: times.length, loadedAt: net.now })).catch(ignoreClosed)
         continue
       }
       const staleMs = net.now - (times[row.version] ?? net.now)

@@ -191,7 +191,13 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     }
     this.#running.add(fail)
     this.#entries.begin(key, load)
-    this.#fetch(key, load, () => loader({ key, signal: controller.signal }))
+    const context = {
+      key,
+      get signal() {
+        return controller.signal // Node.js creates it on first use, which takes longer than the rest of a load
+      },
+    }
+    this.#fetch(key, load, () => loader(context))
       .then((loaded) => {
         if (!this.#entries.end(key, load, loaded)) this.#counters.revokedLoads++
         this.#running.delete(fail)
