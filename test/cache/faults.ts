@@ -64,7 +64,8 @@ export async function runFaults(seed: number, maxStaleMs: number = MAX_STALE_MS)
       const staleMs = net.now - (times[row.version] ?? net.now)
       worstMs = Math.max(worstMs, staleMs)
       if (net.now - row.loadedAt > MAX_STALE_MS) oldHits++
-      if (staleMs > MAX_STALE_MS) failure ??= `at ${net.now} ms, ${node.name} served key ${key}, stale for ${staleMs} ms`
+      if (staleMs > MAX_STALE_MS)
+        failure ??= `at ${net.now} ms, ${node.name} served key ${key}, stale for ${staleMs} ms`
     }
   }
   const write = (node: Node | undefined): void => {
@@ -124,7 +125,9 @@ export async function runFaults(seed: number, maxStaleMs: number = MAX_STALE_MS)
   }
   // A passing fault must not become permanent, unless too few members remain to be a majority.
   const isRecovered = (): boolean =>
-    [...running].every(([node, state]) => state.cache.isConfirmed || node.stats().cache.failedMembers.length >= running.size)
+    [...running].every(
+      ([node, state]) => state.cache.isConfirmed || node.stats().cache.failedMembers.length >= running.size,
+    )
   while (!isRecovered() && failure === undefined) {
     if (net.now > FAULTS_MS + RECOVERY_MS) failure = 'the caches were not confirmed again'
     await net.advance(2000)

@@ -64,16 +64,19 @@ describe('a cache with Redis as its second level', () => {
     expect(await read(late, 'loaded')).toEqual(value)
   })
 
-  it.for(Object.keys(INVALIDATIONS))('is not filled by a slow load after an invalidation (%s)', async (scope, { client }) => {
-    const { net, a, b, c, advance, settle, read } = await setUp(client)
-    const slow = a.wrap('user:1', () => net.sleep(1000).then(() => 'old'), { tags: ['team'] })
-    await advance(100)
-    await settle(INVALIDATIONS[scope]?.(b) as Promise<void>)
-    await advance(1000)
-    expect([await slow, await read(c, 'new'), await read(a, 'loaded')]).toEqual(['old', 'new', 'new'])
-    await settle(INVALIDATIONS[scope]?.(b) as Promise<void>)
-    expect(await read(a, 'newer')).toBe('newer')
-  })
+  it.for(Object.keys(INVALIDATIONS))(
+    'is not filled by a slow load after an invalidation (%s)',
+    async (scope, { client }) => {
+      const { net, a, b, c, advance, settle, read } = await setUp(client)
+      const slow = a.wrap('user:1', () => net.sleep(1000).then(() => 'old'), { tags: ['team'] })
+      await advance(100)
+      await settle(INVALIDATIONS[scope]?.(b) as Promise<void>)
+      await advance(1000)
+      expect([await slow, await read(c, 'new'), await read(a, 'loaded')]).toEqual(['old', 'new', 'new'])
+      await settle(INVALIDATIONS[scope]?.(b) as Promise<void>)
+      expect(await read(a, 'newer')).toBe('newer')
+    },
+  )
 
   it('works while Redis hangs, and does not read back what was invalidated meanwhile', async ({ client }) => {
     const { nodes, a, b, c, hanging, advance, settle, read } = await setUp(client)

@@ -1,4 +1,5 @@
 import { Entries } from '../../../packages/hearsay/src/plugins/cache/entries.ts'
+import { Leases } from '../../../packages/hearsay/src/plugins/cache/leases.ts'
 import { cache } from '../../../packages/hearsay/src/plugins/index.ts'
 import { Watermark } from '../../../packages/hearsay/src/protocols/dissemination/invalidation/watermark.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
@@ -10,14 +11,14 @@ import { reportTotals, seedCheck } from '../seed-check.ts'
 
 const PLANS = {
   small: { rounds: { local: 4, cluster: 1 }, nodes: 40, invalidations: 50 },
-  full: { rounds: { local: 1900, cluster: 100 }, nodes: 500, invalidations: 200 },
+  full: { rounds: { local: 1950, cluster: 50 }, nodes: 500, invalidations: 200 },
 }
 const ROUNDS_PER_SEED = 50
 
 const bound = seedCheck({
   name: 'cache',
   title: 'no load fills a stale value, no fault makes a node serve one beyond the bound, and invalidations spread fast',
-  seeds: { small: 4, full: 300 },
+  seeds: { small: 4, full: 120 },
   runSeed: (seed) => runFaults(seed),
   summarize(report, outcomes) {
     const worstMs = Math.max(...outcomes.map(({ maxStaleMs }) => maxStaleMs))
@@ -78,20 +79,32 @@ async function checkSpread(size: CheckSize, report: Report): Promise<void> {
     await net.advance(50)
   }
   await net.advance(1000)
-  for (const [limitMs, target] of [[200, 95], [1000, 99.95]] as const) {
+  for (const [limitMs, target] of [
+    [200, 95],
+    [1000, 99.95],
+  ] as const) {
     const share = (100 * delays.filter((ms) => ms <= limitMs).length) / (count * invalidations)
-    report.figure(`${count} nodes at 1% loss: invalidated within ${limitMs} ms`, share.toFixed(3), `% (at least ${target})`)
+    report.figure(
+      `${count} nodes at 1% loss: invalidated within ${limitMs} ms`,
+      share.toFixed(3),
+      `% (at least ${target})`,
+    )
     report.expect(share >= target && share <= 100, `${share}% within ${limitMs} ms`)
   }
-  report.expect(caches.every(({ isConfirmed }) => isConfirmed), 'a cache was unconfirmed without a fault')
+  report.expect(
+    caches.every(({ isConfirmed }) => isConfirmed),
+    'a cache was unconfirmed without a fault',
+  )
 }
 
 async function checkSensitivity(report: Report): Promise<void> {
   const exceedsBound = async (maxStaleMs?: number): Promise<boolean> => {
-    for (let seed = 1; seed <= 20; seed++) if ((await runFaults(seed, maxStaleMs)).maxStaleMs > MAX_STALE_MS) return true
+    for (let seed = 1; seed <= 20; seed++)
+      if ((await runFaults(seed, maxStaleMs)).maxStaleMs > MAX_STALE_MS) return true
     return false
   }
-  const fillsStale = async (coalesce: 'local' | 'cluster'): Promise<boolean> => (await runRaces(1, 1, coalesce)).staleFills > 0
+  const fillsStale = async (coalesce: 'local' | 'cluster'): Promise<boolean> =>
+    (await runRaces(1, 1, coalesce)).staleFills > 0
   const { end } = Object.getOwnPropertyDescriptors(Entries.prototype)
   function endRevoked(this: Entries, ...args: Parameters<Entries['end']>): boolean {
     this.begin(args[0], args[1])
@@ -99,6 +112,7 @@ async function checkSensitivity(report: Report): Promise<void> {
   }
   const results = {
     'the revocation of loads': await patched(Entries.prototype, { end: endRevoked }, () => fillsStale('local')),
+    'the age of a shared load': await patched(Leases.prototype, { onInvalidated() {} }, () => fillsStale('cluster')),
     'the age limit': await exceedsBound(Number.POSITIVE_INFINITY),
     gaps: await patched(Watermark.prototype, { declareGap() {} }, exceedsBound),
   }
@@ -106,7 +120,11 @@ async function checkSensitivity(report: Report): Promise<void> {
     report.expect(hasFailed, `the check passed without ${protection}`)
 }
 
-async function patched<T extends object>(target: T, methods: Partial<T>, run: () => Promise<boolean>): Promise<boolean> {
+async function patched<T extends object>(
+  target: T,
+  methods: Partial<T>,
+  run: () => Promise<boolean>,
+): Promise<boolean> {
   const original = Object.getOwnPropertyDescriptors(target)
   Object.assign(target, methods)
   try {

@@ -296,3 +296,67 @@ describe('joining and leaving', () => {
     expect((await net.settle(alone.leave())).unconfirmed).toMatchObject([{ kind: 'cache', reason: 'no-peer' }])
   })
 })
+
+describe("coalesce: 'cluster'", () => {
+  async function coalescing() {
+    const setup = await cluster(5, { coalesce: 'cluster', coalesceTimeoutMs: 2000 })
+    await setup.net.advance(2000)
+    return setup
+  }
+
+  it('loads a key once for all members, and at most twice after an invalidation', async () => {
+    const { net, caches } = await coalescing()
+    let loads = 0
+    const load = () => ((loads += 1), net.sleep(200).then(() => new Date(7)))
+    const values = await net.settle(Promise.all(caches.map((one) => one.wrap('k', load))))
+    expect([values, loads]).toEqual([Array(5).fill(new Date(7)), 1])
+    for (const one of caches) one.on('invalidate', () => void one.wrap('k', load))
+    await caches[0].invalidate('k')
+    await net.advance(1000)
+    expect(loads).toBeLessThanOrEqual(3)
+    expect(caches.map((one) => one.get('k'))).toEqual(values)
+  })
+
+  it('does not give a member a value from before an invalidation that only it has', async () => {
+    const { net, caches } = await coalescing()
+    const slow = caches[0].wrap('k', () => net.sleep(500).then(() => 'old'))
+    await net.advance(200)
+    void caches[1].invalidate('k')
+    expect(await net.settle(Promise.all([slow, caches[1].wrap('k', () => 'new')]))).toEqual(['old', 'new'])
+  })
+
+  it.each(['throws', 'hangs', 'waits for the other member', 'returns a function'])(
+    'loads locally if the first loader %s',
+    async (what) => {
+      const { net, caches } = await coalescing()
+      const second = net.sleep(100).then(() => caches[1].wrap('k', () => 'second'))
+      const first = caches[0].wrap('k', async () => {
+        await net.sleep(200)
+        if (what === 'throws') throw Object.assign(new Error('down'), { code: 'ERR_DOWN' })
+        return what === 'hangs' ? never() : what === 'returns a function' ? never : second
+      })
+      const outcome = first.catch(({ code }: { code: string }) => code)
+      expect(await net.settle(second, 2500)).toBe('second')
+      expect(await net.settle(outcome)).toBe(
+        { throws: 'ERR_DOWN', hangs: 'ERR_TIMEOUT', 'returns a function': 'ERR_NOT_PLAIN' }[what] ?? 'second',
+      )
+    },
+  )
+
+  it('loads locally if the owners are unreachable', async () => {
+    const { net, nodes, caches } = await coalescing()
+    net.partition([nodes[0]], nodes.slice(1))
+    const keys = ['a', 'b', 'c', 'd', 'e']
+    expect(await net.settle(Promise.all(keys.map((key) => caches[0].wrap(key, () => key))), 2100)).toEqual(keys)
+  })
+
+  it.each(['joins', 'leaves'])('does not stall when a member %s during the loads', async (what) => {
+    const { net, nodes, caches } = await coalescing()
+    const keys = Array.from({ length: 40 }, (_, i) => `${i}`)
+    const reads = caches.slice(1).flatMap((one) => keys.map((key) => one.wrap(key, () => net.sleep(500))))
+    await net.advance(50)
+    if (what === 'leaves') void nodes[0].leave()
+    else (await net.createNode({ join: nodes[0].name, plugins: [cache()] })).cache('c', { coalesce: 'cluster' })
+    await net.settle(Promise.all(reads), 1500)
+  })
+})

@@ -71,21 +71,22 @@ export class Entries {
 
   /** Removes entries and revokes loads, with at most one scan of the store. */
   invalidate(items: readonly Pick<Invalidation, 'scope' | 'target'>[]): void {
-    const prefixes: string[] = []
+    const prefixes = new Set<string>()
     const tags = new Set<string>()
     for (const { scope, target } of items) {
       if (scope === 'key') {
         this.#loads.delete(target)
         this.#store.delete(target)
       } else if (scope === 'tag') tags.add(target)
-      else prefixes.push(scope === 'all' ? '' : target)
+      else prefixes.add(scope === 'all' ? '' : target)
     }
-    if (prefixes.length === 0 && tags.size === 0) return
-    const hasPrefix = (key: string): boolean => prefixes.some((prefix) => key.startsWith(prefix))
+    if (prefixes.size === 0 && tags.size === 0) return
+    const lengths = [...new Set([...prefixes].map(({ length }) => length))]
+    const hasPrefix = (key: string): boolean => lengths.some((length) => prefixes.has(key.slice(0, length)))
     for (const tag of tags) this.#tagVersions.set(tag, ++this.#version)
     for (const [key, load] of this.#loads)
       if (hasPrefix(key) || load.tags.some((tag) => tags.has(tag))) this.#loads.delete(key)
-    if (prefixes.length === 0 && this.#tagVersions.size < MAX_TAGS) return
+    if (prefixes.size === 0 && this.#tagVersions.size < MAX_TAGS) return
     const store = this.#store
     for (const key of [...store.keys()] as string[]) {
       const entry = (store.peek === undefined ? store.get(key) : store.peek(key)) as Entry | undefined

@@ -2,6 +2,7 @@ import { badOption } from '../../base/errors.ts'
 import { checkOptionTypes } from '../../node/option-types.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { INVALIDATION_PROTOCOL, Invalidations } from '../../protocols/dissemination/invalidation/index.ts'
+import { ring } from '../ring/index.ts'
 import { DrainState } from '../shared/drain-state.ts'
 import type { Cache, CacheApi, CacheOptions, CachePluginOptions, CachePluginStats } from './api.ts'
 import { type CacheControl, type CacheOwner, OpenCache } from './open-cache.ts'
@@ -93,9 +94,7 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
 
       const owner: CacheOwner = {
         context,
-        rings: () => {
-          throw badOption("coalesce: 'cluster' needs the ring plugin")
-        },
+        rings: context.use(ring()),
         now() {
           const now = clock()
           const previous = clockOffset

@@ -24,7 +24,7 @@ const EVERYTHING: readonly Item[] = [{ scope: 'all', target: '' }]
 /** What a cache needs from its plugin. */
 export interface CacheOwner {
   readonly context: Context
-  rings(): RingApi
+  readonly rings: RingApi
   /** Returns `host.elapsed()`, after reporting a gap if the machine has been suspended. */
   now(): number
   /** Returns the time before which this node has missed no invalidation. */
@@ -104,7 +104,7 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     // A member that has joined during a failure of Redis may have read what these invalidations remove.
     const onRecovered = (items: readonly Item[]): void => void owner.publish(name, items, true)
     this.#redis = redis && new RedisLevel(context, redis, name, redisTimeoutMs, onRecovered)
-    this.#leases = coalesce === 'cluster' ? new Leases(context.host, owner.rings(), name, coalesceTimeoutMs) : undefined
+    this.#leases = coalesce === 'cluster' ? new Leases(context.host, owner.rings, name, coalesceTimeoutMs) : undefined
   }
 
   get isConfirmed(): boolean {
