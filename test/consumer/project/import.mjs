@@ -2,6 +2,7 @@ import * as hearsay from 'hearsay'
 import * as bentocache from 'hearsay/bentocache'
 import * as graphql from 'hearsay/graphql-subscriptions'
 import * as grpc from 'hearsay/grpc'
+import * as http from 'hearsay/http'
 import * as protocols from 'hearsay/protocols'
 import * as reconcile from 'hearsay/reconcile'
 import * as sim from 'hearsay/sim'
@@ -10,6 +11,6 @@ import { exercise } from './app.cjs'
 
 // No top-level await, so that this file can also be bundled as CommonJS.
 void exercise(hearsay, testing).then(() => {
-  if ([bentocache, graphql, grpc, protocols, reconcile, sim].every((module) => Object.keys(module).length > 0))
+  if ([bentocache, graphql, grpc, http, protocols, reconcile, sim].every((module) => Object.keys(module).length > 0))
     console.log('ok')
 })

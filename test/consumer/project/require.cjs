@@ -1,6 +1,11 @@
 const { exercise } = require('./app.cjs')
 
-const modules = [require('hearsay/protocols'), require('hearsay/reconcile'), require('hearsay/sim')]
+const modules = [
+  require('hearsay/http'),
+  require('hearsay/protocols'),
+  require('hearsay/reconcile'),
+  require('hearsay/sim'),
+]
 modules.push(require('hearsay/bentocache'), require('hearsay/graphql-subscriptions'), require('hearsay/grpc'))
 
 void exercise(require('hearsay'), require('hearsay/testing')).then(() => {

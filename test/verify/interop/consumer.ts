@@ -17,6 +17,7 @@ const ESBUILD = inProject('node_modules/.bin/esbuild')
 const TYPED_PROGRAM = `
 import { createNode, type Member } from 'hearsay'
 import { virtualNetwork } from 'hearsay/testing'
+export * as http from 'hearsay/http'
 export * as plugins from 'hearsay/plugins'
 export * as protocols from 'hearsay/protocols'
 export * as reconcile from 'hearsay/reconcile'

@@ -1,0 +1,215 @@
+import { Agent, type IncomingMessage, type ServerResponse } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { badOption, HearsayError, type HearsayErrorCode } from '../../base/errors.ts'
+import type { Member } from '../../node/api.ts'
+import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import type { Ring } from '../../plugins/ring/api.ts'
+import { hasBody, readBudget } from './headers.ts'
+import { relayResponse, sendRequest } from './proxy.ts'
+
+/** Options for {@link forwardToOwner}. `Request` is the request type of your framework. */
+export interface ForwardOptions<Request = IncomingMessage> {
+  /** Returns the key of a request, or `undefined` to serve it on any member. It must not read the body. */
+  readonly key: (request: Request) => string | undefined
+  /** The HTTP port of all members, or the name of the tag that holds each member's port. Default: the tag `'http'`. */
+  readonly port?: number | string | undefined
+  /**
+   * How long a forwarded request may take until its response starts, in milliseconds, including all retries and the
+   * upload. It also limits the wait for a handoff, and each pause in a forwarded response. Default: 30000.
+   */
+  readonly timeoutMs?: number | undefined
+  /** How often a request may be forwarded while members disagree about its owner. Default: 16. */
+  readonly maxHops?: number | undefined
+  /** Called for each request that fails on this member. The error's `cause`, which the client does not see, says why. */
+  readonly onError?: ((error: HearsayError, request: Request) => void) | undefined
+}
+
+/** Express middleware, a Fastify `onRequest` hook, or a function to call from a `node:http` request listener. */
+export type ForwardMiddleware<Request = IncomingMessage> = (
+  request: Request,
+  response: ServerResponse | { readonly raw: ServerResponse; hijack(): unknown },
+  next: () => void,
+) => void
+
+type Owners = Pick<Ring, 'acquire' | 'owner'>
+
+/** One request, and the settings that apply to it. */
+interface Exchange {
+  readonly ring: Owners
+  readonly agent: Agent
+  readonly port: number | string
+  readonly timeoutMs: number
+  readonly maxHops: number
+  readonly request: IncomingMessage
+  readonly response: ServerResponse
+}
+
+/** Below the 5 s after which a Node.js server closes an idle connection. A shorter `Keep-Alive` hint overrides it. */
+const IDLE_CONNECTION_MS = 4000
+/** How long a handler keeps its key after its client has disconnected. Below the ring's handoff timeout. */
+const ABORT_GRACE_MS = 5000
+/** A member's tags may arrive after its ring membership. This many attempts take about 2 s. */
+const MISSING_TAG_ATTEMPTS = 12
+
+/** Any other code is a 503: the request did not run. */
+const STATUS: Partial<Record<HearsayErrorCode, number>> = {
+  ERR_BAD_OPTION: 400,
+  ERR_UNSUPPORTED: 500,
+  ERR_MEMBER_LOST: 502,
+  ERR_TIMEOUT: 504,
+  ERR_TOO_MANY_HOPS: 508,
+}
+
+/**
+ * Creates middleware that serves each HTTP/1.1 request on the member that owns its key. On the owner, it calls `next`
+ * and holds the key until the response has finished. On any other member, it proxies the request to the owner. Install
+ * it before any body parser.
+ *
+ * A failure is answered with the JSON `{ code, message }`, and `next` is not called. After 400, 500, 503 and 508, the
+ * handler has not run. After 502 and 504, it may have.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION`
+ * @example
+ * import { createServer } from 'node:http'
+ * const node = await createNode({ plugins: [ring()] })
+ * const forward = forwardToOwner(node.ring('pages'), { key: (request) => request.url, port: 8080 })
+ * createServer((request, response) => forward(request, response, () => response.end(node.name))).listen(8080)
+ */
+export function forwardToOwner<Request extends IncomingMessage | { readonly raw: IncomingMessage } = IncomingMessage>(
+  ring: Owners,
+  options: ForwardOptions<Request>,
+): ForwardMiddleware<Request> {
+  checkArguments(ring, options)
+  const { key: keyOf, port = 'http', timeoutMs = 30_000, maxHops = 16, onError } = options
+  const agent = new Agent({ keepAlive: true, timeout: IDLE_CONNECTION_MS })
+
+  const handle = async (...[incoming, reply, next]: Parameters<ForwardMiddleware<Request>>): Promise<void> => {
+    const response = 'hijack' in reply ? reply.raw : reply
+    const { req: request } = response
+    try {
+      const key = readKey(keyOf, incoming)
+      if (key !== undefined) {
+        // A pipelined response gets no `close` event until it has the socket, so it could never release its key.
+        if (response.socket === null) await new Promise((resolve) => response.once('socket', resolve))
+        if (response.destroyed) return
+        const result = await route(key, { ring, agent, port, timeoutMs, maxHops, request, response })
+        if (typeof result !== 'function') {
+          if ('hijack' in reply) reply.hijack()
+          return await relayResponse(result, response, timeoutMs)
+        }
+        if (response.destroyed) return result()
+        response.once('close', () => void handlerFinished(response).then(result))
+      }
+    } catch (cause) {
+      if (response.destroyed) return // the client has disconnected
+      const error =
+        cause instanceof HearsayError
+          ? cause
+          : new HearsayError('ERR_UNSUPPORTED', 'cannot forward the request', { cause })
+      sendError(response, error)
+      return onError?.(error, incoming)
+    }
+    next()
+  }
+  return (request, response, next) => void handle(request, response, next)
+}
+
+/** Resolves with the function that releases the key if this member owns it, and otherwise with the owner's response. */
+async function route(key: string, exchange: Exchange): Promise<(() => void) | IncomingMessage> {
+  const { ring, agent, request, response, maxHops } = exchange
+  if (request.readableDidRead && hasBody(request))
+    throw new HearsayError('ERR_UNSUPPORTED', 'the body has been read; install forwardToOwner() before any body parser')
+  const { hops, timeoutMs } = readBudget(request, exchange.timeoutMs)
+  const deadline = performance.now() + timeoutMs
+  const remainingMs = (): number => Math.max(1, Math.ceil(deadline - performance.now()))
+  const controller = new AbortController()
+  const { signal } = controller
+  const timer = setTimeout(() => controller.abort(), timeoutMs)
+  response.once('close', () => response.writableFinished || controller.abort())
+  let refusal: HearsayError | undefined
+  try {
+    for (let attempt = 0; ; attempt++) {
+      const release = await ring.acquire(key, { signal, timeoutMs }).catch((error: HearsayError) => {
+        // A member that has left still forwards, with its last view of the ring, until its server closes.
+        if (error.code !== 'ERR_CLOSED' || ring.owner(key).self) throw error
+      })
+      if (release !== undefined) return release
+      if (hops >= maxHops)
+        throw new HearsayError('ERR_TOO_MANY_HOPS', `members disagree about the owner after ${maxHops} hops`)
+      const owner = ring.owner(key)
+      // A request that keeps being passed on waits first, so that the members have time to agree.
+      if (!owner.self && (hops < 2 || attempt > 0)) {
+        const port = portOf(owner, exchange.port)
+        try {
+          if (port === undefined) throw missingTag(owner, exchange.port)
+          const budget = { hops: hops + 1, timeoutMs: remainingMs() }
+          return await sendRequest(request, { host: owner.host, port, agent, signal, ...budget })
+        } catch (error) {
+          refusal = error instanceof HearsayError && error.code === 'ERR_UNAVAILABLE' ? error : undefined
+          if (refusal === undefined || (port === undefined && attempt >= MISSING_TAG_ATTEMPTS)) throw error
+        }
+      }
+      await sleep(Math.min(250, 5 * Math.pow(2, hops + attempt)), undefined, { signal })
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error
+    throw refusal ?? new HearsayError('ERR_TIMEOUT', `the owner did not respond within ${timeoutMs} ms`)
+  } finally {
+    clearTimeout(timer)
+  }
+}
+
+/** A handler whose client has disconnected may still change the key's state. No event reports its call of `end()`. */
+async function handlerFinished(response: ServerResponse): Promise<void> {
+  for (let waitedMs = 0; !response.headersSent && !response.writableEnded && waitedMs < ABORT_GRACE_MS; waitedMs += 50)
+    await sleep(50, undefined, { ref: false })
+}
+
+function sendError(response: ServerResponse, { code, message }: HearsayError): void {
+  if (response.headersSent) return void response.destroy()
+  const body = JSON.stringify({ code, message })
+  const headers = { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }
+  response.statusMessage = ''
+  response.writeHead(STATUS[code] ?? 503, { ...headers, 'cache-control': 'no-store' }).end(body)
+}
+
+function readKey<Request>(keyOf: ForwardOptions<Request>['key'], request: Request): string | undefined {
+  try {
+    return keyOf(request)
+  } catch (cause) {
+    throw new HearsayError('ERR_BAD_OPTION', 'the key function threw for this request', { cause })
+  }
+}
+
+function portOf({ tags }: Member, option: number | string): number | undefined {
+  const port = typeof option === 'number' ? option : Number(tags[option])
+  return isPort(port) ? port : undefined
+}
+
+function missingTag({ name }: Member, tag: number | string): HearsayError {
+  const message = `the owner has no port in its tag "${tag}"; set that tag on every member, or the option "port"`
+  return new HearsayError('ERR_UNAVAILABLE', message, { cause: new Error(`the owner is ${name}`) })
+}
+
+function isPort(port: number): boolean {
+  return Number.isInteger(port) && port >= 1 && port <= 65_535
+}
+
+function checkArguments<Request>(ring: Owners | undefined, options: ForwardOptions<Request>): void {
+  if (typeof ring?.acquire !== 'function') throw badOption('the first argument must be the result of node.ring()')
+  checkOptionTypes(options, {
+    key: ['function'],
+    port: ['number', 'string'],
+    timeoutMs: ['number'],
+    maxHops: ['number'],
+    onError: ['function'],
+  })
+  const { key, port, timeoutMs, maxHops = 1 } = options
+  if (typeof key !== 'function')
+    throw badOption('option "key" is required: a function that returns the key of a request')
+  if (typeof port === 'number' ? !isPort(port) : port !== undefined && /^\d*$/.test(port))
+    throw badOption(`port is ${JSON.stringify(port)}, but must be a number from 1 to 65535, or the name of a tag`)
+  if (!Number.isInteger(maxHops) || maxHops < 1)
+    throw badOption(`maxHops is ${maxHops}, but must be a positive integer`)
+  checkDelay('timeoutMs', timeoutMs)
+}

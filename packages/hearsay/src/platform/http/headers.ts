@@ -1,0 +1,59 @@
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
+
+const HOPS = 'hearsay-hops'
+const TIMEOUT = 'hearsay-timeout-ms'
+
+/** RFC 9110, section 7.6.1. `Expect` has been answered by this server, and trailers are not forwarded. */
+const HOP_BY_HOP = new Set([
+  'connection',
+  'expect',
+  'keep-alive',
+  'proxy-authenticate',
+  'proxy-authorization',
+  'proxy-connection',
+  'te',
+  'trailer',
+  'transfer-encoding',
+  'upgrade',
+])
+
+/** How often a request has been forwarded, and how long it may still wait for its response. */
+export interface Budget {
+  readonly hops: number
+  readonly timeoutMs: number
+}
+
+/** Reads the budget of a request. A client can forge these headers, so they can only reduce it. */
+export function readBudget({ headers }: IncomingMessage, maxTimeoutMs: number): Budget {
+  const read = (name: string): number | undefined =>
+    /^[1-9]\d{0,9}$/.test(String(headers[name])) ? Number(headers[name]) : undefined
+  return { hops: read(HOPS) ?? 0, timeoutMs: Math.min(maxTimeoutMs, read(TIMEOUT) ?? maxTimeoutMs) }
+}
+
+/** Returns whether a request announces a body. */
+export function hasBody({ headers }: IncomingMessage): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0
+}
+
+/** Returns the headers with which a request is forwarded. */
+export function requestHeaders(request: IncomingMessage, { hops, timeoutMs }: Budget): OutgoingHttpHeaders {
+  const headers = endToEnd(request.headers)
+  // Whatever `Connection` lists: without its framing, the owner would read the body as another request.
+  for (const name of ['host', 'content-length', 'transfer-encoding'])
+    if (request.headers[name] !== undefined) headers[name] = request.headers[name]
+  const clients = [request.headers['x-forwarded-for'] ?? [], request.socket.remoteAddress ?? 'unknown']
+  headers['x-forwarded-for'] = clients.flat().join(', ')
+  headers['x-forwarded-proto'] =
+    request.headers['x-forwarded-proto'] ?? ('encrypted' in request.socket ? 'https' : 'http')
+  headers[HOPS] = hops
+  headers[TIMEOUT] = timeoutMs
+  return headers
+}
+
+/** Returns a copy of the headers without those that describe one connection. */
+export function endToEnd(headers: NodeJS.Dict<string | string[]>): OutgoingHttpHeaders {
+  const listed = String(headers['connection'] ?? '')
+    .split(',')
+    .map((name) => name.trim().toLowerCase())
+  return Object.fromEntries(Object.entries(headers).filter(([name]) => !HOP_BY_HOP.has(name) && !listed.includes(name)))
+}

@@ -1,0 +1,92 @@
+import {
+  type Agent,
+  type ClientRequest,
+  type IncomingMessage,
+  request as httpRequest,
+  type ServerResponse,
+} from 'node:http'
+import { finished } from 'node:stream/promises'
+import { HearsayError } from '../../base/errors.ts'
+import { type Budget, endToEnd, hasBody, requestHeaders } from './headers.ts'
+
+/** Long enough for one lost SYN. After that, the key may have another owner. */
+const CONNECT_TIMEOUT_MS = 2000
+const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE'])
+
+/** Where and how a request is sent. With `agent: false`, it gets a new connection. */
+export interface Hop extends Budget {
+  readonly host: string
+  readonly port: number
+  readonly agent: Agent | false
+  readonly signal: AbortSignal
+}
+
+/**
+ * Sends a request to another member, and resolves when its response starts. The body is read only once the connection
+ * is open, and is never buffered.
+ *
+ * @throws {HearsayError} `ERR_UNAVAILABLE` if nothing was sent; `ERR_MEMBER_LOST` if the request may have run.
+ */
+export function sendRequest(request: IncomingMessage & { originalUrl?: string }, hop: Hop): Promise<IncomingMessage> {
+  const { host, port, agent, signal } = hop
+  const { method = 'GET', originalUrl: path = request.url } = request // routers remove their prefix from `url`
+  return new Promise((resolve, reject) => {
+    const upstream = httpRequest({ host, port, agent, signal, method, path, headers: requestHeaders(request, hop) })
+    let isSent = false
+    const send = (): void => {
+      isSent = true
+      if (!hasBody(request)) return void upstream.end()
+      request.pipe(upstream).flushHeaders()
+      upstream.once('close', () => request.unpipe(upstream).resume()) // or the client could not finish its upload
+    }
+    const fail = (cause?: unknown): void => {
+      upstream.off('close', fail).off('error', fail)
+      const isRepeatable = IDEMPOTENT.has(method) && !hasBody(request)
+      if (!isSent) reject(new HearsayError('ERR_UNAVAILABLE', 'the owner accepts no HTTP connections', { cause }))
+      else if (upstream.reusedSocket && isRepeatable && !signal.aborted)
+        resolve(sendRequest(request, { ...hop, agent: false }))
+      else reject(lost(cause))
+    }
+    whenConnected(upstream, send)
+    upstream.on('close', fail).on('error', fail)
+    upstream.on('error', () => undefined) // once the response has started, it reports the failure
+    upstream.on('response', (response) => {
+      upstream.off('close', fail).off('error', fail)
+      response.once('end', () => upstream.writableEnded || upstream.destroy()) // the owner did not wait for the body
+      resolve(response)
+    })
+  })
+}
+
+/**
+ * Streams the owner's response to the client.
+ *
+ * @throws {HearsayError} `ERR_MEMBER_LOST` if it breaks off, or makes no progress for `idleMs`.
+ */
+export async function relayResponse(from: IncomingMessage, to: ServerResponse, idleMs: number): Promise<void> {
+  try {
+    to.writeHead(from.statusCode as number, from.statusMessage, endToEnd(from.headersDistinct))
+    if (from.headers['content-length'] === undefined) to.flushHeaders()
+    from.setTimeout(idleMs, () => from.destroy(new Error(`no data for ${idleMs} ms`))).pipe(to)
+    await finished(from)
+  } catch (cause) {
+    from.destroy()
+    throw lost(cause)
+  }
+}
+
+function whenConnected(upstream: ClientRequest, send: () => void): void {
+  upstream.once('socket', (socket) => {
+    if (upstream.reusedSocket) return send()
+    const timer = setTimeout(() => upstream.destroy(new Error('connect timed out')), CONNECT_TIMEOUT_MS)
+    upstream.once('close', () => clearTimeout(timer))
+    socket.once('connect', () => {
+      clearTimeout(timer)
+      send()
+    })
+  })
+}
+
+function lost(cause: unknown): HearsayError {
+  return new HearsayError('ERR_MEMBER_LOST', 'the connection to the owner was lost', { cause })
+}
