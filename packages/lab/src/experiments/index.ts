@@ -1,4 +1,5 @@
 import { aggregation } from './aggregation/aggregation.ts'
+import { consistentHashing } from './consistent-hashing/consistent-hashing.ts'
 import { coordinates } from './coordinates/coordinates.ts'
 import { cyclon } from './cyclon/cyclon.ts'
 import { bitcoinExperiments } from './bitcoin/index.ts'
@@ -70,6 +71,7 @@ export const experiments: readonly Experiment[] = [
   ...reconcileExperiments,
   deathCertificates,
   corruptedState,
+  consistentHashing,
   maelstrom,
   ...bitcoinExperiments,
   ...gossipSubExperiments,

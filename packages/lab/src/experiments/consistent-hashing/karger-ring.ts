@@ -1,0 +1,50 @@
+import { Rng } from 'hearsay/internal/base'
+
+const CIRCLE = 0x100000000
+/** A point is one number, its position times this plus its node, so that a typed array can sort it. */
+const MAX_NODES = 0x10000
+
+/** A hash ring with virtual nodes (Karger et al., 1997). A key belongs to the next point on the circle. */
+export class KargerRing {
+  readonly #points: Float64Array
+  readonly #nodes: number
+
+  /** @param seeds - The hash of each node's name. */
+  constructor(seeds: readonly number[], pointsOf: (node: number) => number) {
+    const points: number[] = []
+    for (const [node, seed] of seeds.entries()) {
+      const random = new Rng(seed)
+      for (let i = pointsOf(node); i > 0; i--) points.push(random.next() * MAX_NODES + node)
+    }
+    this.#points = Float64Array.from(points).sort()
+    this.#nodes = seeds.length
+  }
+
+  /** Returns the index of the node that owns an unsigned 32-bit hash. */
+  owner(hash: number): number {
+    const points = this.#points
+    let [low, high] = [0, points.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if ((points[middle] as number) < hash * MAX_NODES) low = middle + 1
+      else high = middle
+    }
+    return (points[low % points.length] as number) & (MAX_NODES - 1)
+  }
+
+  /** Returns each node's exact share of the circle, relative to the mean. The 1997 paper assigns the nearest point. */
+  loads(rule: 'next' | 'nearest' = 'next'): number[] {
+    const loads = Array.from({ length: this.#nodes }, () => 0)
+    const add = (point: number, arc: number): void => {
+      loads[point % MAX_NODES] = (loads[point % MAX_NODES] as number) + (arc * this.#nodes) / CIRCLE / MAX_NODES
+    }
+    let previous = this.#points.at(-1) as number
+    for (const [i, point] of this.#points.entries()) {
+      const arc = point - previous + (i === 0 ? CIRCLE * MAX_NODES : 0)
+      add(point, arc / 2)
+      add(rule === 'next' ? point : previous, arc / 2)
+      previous = point
+    }
+    return loads
+  }
+}
