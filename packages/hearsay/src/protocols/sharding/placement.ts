@@ -50,8 +50,9 @@ export function outranks(a: Candidate, b: Candidate, shard: number): boolean {
   const hashA = hashOf(a, shard)
   const hashB = hashOf(b, shard)
   if (a.weight !== b.weight) {
-    const difference = scoreOf(hashA, a.weight) - scoreOf(hashB, b.weight)
-    if (difference !== 0) return difference > 0
+    const scoreA = scoreOf(hashA, a.weight)
+    const scoreB = scoreOf(hashB, b.weight)
+    if (scoreA !== scoreB) return scoreA > scoreB
   }
   return hashA === hashB ? a.name < b.name : hashA > hashB
 }
@@ -76,24 +77,49 @@ export class Placement {
     const { candidates } = this
     const known = this.#table?.[shard] ?? 0
     if (known > 0) return candidates[known - 1]
-    let best = 0
-    for (let i = 1; i < candidates.length; i++)
-      if (outranks(candidates[i] as Candidate, candidates[best] as Candidate, shard)) best = i
+    if (candidates.length === 0) return undefined
+    const best = indexOfBest(candidates, shard)
     if (++this.#lookups > LOOKUPS_WITHOUT_TABLE) (this.#table ??= new Uint16Array(SHARD_COUNT))[shard] = best + 1
     return candidates[best]
   }
 
   /** Returns up to `count` candidates by rank, but the best of every zone before the second best of any. */
   owners(shard: number, count: number): Candidate[] {
-    const countsByZone = new Map<string, number>()
-    const rounds: Candidate[][] = []
-    for (const next of [...this.candidates].sort((a, b) => (outranks(a, b, shard) ? -1 : 1))) {
-      const round = countsByZone.get(next.zone) ?? 0
-      countsByZone.set(next.zone, round + 1)
-      ;(rounds[round] ??= []).push(next)
+    const chosen: Candidate[] = []
+    let remaining = this.candidates
+    let round: readonly Candidate[] = []
+    while (chosen.length < count && remaining.length > 0) {
+      if (round.length === 0) round = remaining
+      const best = round[indexOfBest(round, shard)] as Candidate
+      chosen.push(best)
+      round = round.filter(({ zone }) => zone !== best.zone)
+      remaining = remaining.filter((other) => other !== best)
     }
-    return rounds.flat().slice(0, count)
+    return chosen
   }
+}
+
+/** Finds the candidate that outranks the others. Most are ruled out by one hash, without a logarithm: ln(x) ≤ x - 1. */
+function indexOfBest(candidates: readonly Candidate[], shard: number): number {
+  let index = 0
+  let best = candidates[0] as Candidate
+  let bestHash = hashOf(best, shard)
+  let bestScore = 0 // scores are negative, so this means that it has not been computed
+  for (let i = 1; i < candidates.length; i++) {
+    const next = candidates[i] as Candidate
+    const hash = hashOf(next, shard)
+    const scoresLower =
+      next.weight === best.weight
+        ? hash < bestHash
+        : ((hash + 1) / 0x1_0000_0000 - 1) / next.weight < (bestScore ||= scoreOf(bestHash, best.weight))
+    if (scoresLower && (next.claims.size === 0 || !next.claims.has(shard))) continue
+    if (!outranks(next, best, shard)) continue
+    index = i
+    best = next
+    bestHash = hash
+    bestScore = 0
+  }
+  return index
 }
 
 function hashOf({ seedLow, seedHigh }: Candidate, shard: number): number {
