@@ -1,4 +1,4 @@
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import {
   type ClientRequest,
   createServer,
@@ -19,10 +19,11 @@ import { freePorts } from '../../../../../test/support/free-ports.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { HearsayError } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
+import type { RingMember } from '../../plugins/ring/api.ts'
 import { type ForwardOptions, forwardToOwner } from './index.ts'
 
 /** One member's view of a ring, which the test sets. `examples/forward-http` is tested with real rings. */
-class View {
+class View extends EventEmitter {
   /** The HTTP port of the owner of every key. */
   ownerPort: number | 'self' = 'self'
   held = 0
@@ -35,6 +36,9 @@ class View {
     if (this.ownerPort !== 'self') return undefined
     this.held++
     return () => void this.held--
+  }
+  members(): RingMember[] {
+    return [{ member: this.owner(), weight: 1, movedShards: 0 }]
   }
   owner(): Member {
     const tags: Member['tags'] = { http: String(this.ownerPort) }
@@ -352,6 +356,8 @@ describe('retries and errors', () => {
 
   it('still forwards after its ring has closed', async () => {
     const [entry] = await pair()
+    entry.view.emit('change', { members: entry.view.members() })
+    entry.view.ownerPort = 'self'
     entry.view.acquire = () => Promise.reject(new HearsayError('ERR_CLOSED', 'closed'))
     expect(await echoed(entry, { path: '/a' })).toMatchObject({ url: '/a' })
   })

@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { badOption, HearsayError, type HearsayErrorCode } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
 import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
-import type { Ring } from '../../plugins/ring/api.ts'
 import { hasBody, readBudget } from './headers.ts'
+import { holdOrLocate, type Owners, trackMembers } from './next-hop.ts'
 import { relayResponse, sendRequest } from './proxy.ts'
 
 /** Options for {@link forwardToOwner}. `Request` is the request type of your framework. */
@@ -30,8 +30,6 @@ export type ForwardMiddleware<Request = IncomingMessage> = (
   response: ServerResponse | { readonly raw: ServerResponse; hijack(): unknown },
   next: () => void,
 ) => void
-
-type Owners = Pick<Ring, 'acquire' | 'owner'>
 
 /** One request, and the settings that apply to it. */
 interface Exchange {
@@ -68,7 +66,7 @@ const STATUS: Partial<Record<HearsayErrorCode, number>> = {
  * A failure is answered with the JSON `{ code, message }`, and `next` is not called. After 400, 500, 503 and 508, the
  * handler has not run. After 502 and 504, it may have.
  *
- * @throws {HearsayError} `ERR_BAD_OPTION`
+ * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_CLOSED` if the ring is closed.
  * @example
  * import { createServer } from 'node:http'
  * const node = await createNode({ plugins: [ring()] })
@@ -80,6 +78,7 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
   options: ForwardOptions<Request>,
 ): ForwardMiddleware<Request> {
   checkArguments(ring, options)
+  trackMembers(ring)
   const { key: keyOf, port = 'http', timeoutMs = 30_000, maxHops = 16, onError } = options
   const agent = new Agent({ keepAlive: true, timeout: IDLE_CONNECTION_MS })
 
@@ -129,14 +128,10 @@ async function route(key: string, exchange: Exchange): Promise<(() => void) | In
   let refusal: HearsayError | undefined
   try {
     for (let attempt = 0; ; attempt++) {
-      const release = await ring.acquire(key, { signal, timeoutMs }).catch((error: HearsayError) => {
-        // A member that has left still forwards, with its last view of the ring, until its server closes.
-        if (error.code !== 'ERR_CLOSED' || ring.owner(key).self) throw error
-      })
-      if (release !== undefined) return release
+      const owner = await holdOrLocate(ring, key, { signal, timeoutMs })
+      if (typeof owner === 'function') return owner
       if (hops >= maxHops)
         throw new HearsayError('ERR_TOO_MANY_HOPS', `members disagree about the owner after ${maxHops} hops`)
-      const owner = ring.owner(key)
       // A request that keeps being passed on waits first, so that the members have time to agree.
       if (!owner.self && (hops < 2 || attempt > 0)) {
         const port = portOf(owner, exchange.port)

@@ -35,7 +35,8 @@ describe('placement', () => {
           if (role !== 'joins') before.push(one)
           if (role !== 'leaves') after.push(role === 'changes' ? { ...one, weight, zone, claims } : one)
         }
-        const stays = (one: Candidate | undefined): boolean => [before, after].every((list) => list.includes(one as Candidate))
+        const stays = (one: Candidate | undefined): boolean =>
+          [before, after].every((list) => list.includes(one as Candidate))
         const next = ownersOf(after)
         expect(ownersOf(before).filter((owner, i) => owner !== next[i] && stays(owner) && stays(next[i]))).toEqual([])
       }),
@@ -46,7 +47,9 @@ describe('placement', () => {
   it('chooses the member that outranks all others, in any join order and even if hashes collide', () => {
     fc.assert(
       fc.property(members, (all) => {
-        const expected = SHARDS.map((shard) => all.find((a) => all.every((b) => a === b || outranks(a, b, shard)) && a.weight > 0))
+        const expected = SHARDS.map((shard) =>
+          all.find((a) => all.every((b) => a === b || outranks(a, b, shard)) && a.weight > 0),
+        )
         const twice = ownersOf([...all].reverse(), [...SHARDS, ...SHARDS])
         expect(twice.map((owner) => owner?.name)).toEqual([...expected, ...expected].map((owner) => owner?.name))
       }),
@@ -56,15 +59,20 @@ describe('placement', () => {
 
   it('starts the replicas with the owner, spreads them over zones, and replaces only a replica that leaves', () => {
     fc.assert(
-      fc.property(members, fc.constantFrom(...SHARDS.slice(0, 16)), fc.integer({ min: 1, max: 5 }), (all, shard, count) => {
-        const placement = new Placement(all)
-        const replicas = placement.owners(shard, count)
-        const zones = (list: readonly Candidate[]): number => new Set(list.map(({ zone }) => zone)).size
-        expect(replicas[0]).toBe(placement.owner(shard))
-        expect(zones(replicas)).toBe(Math.min(count, zones(placement.candidates)))
-        const remaining = replicas.filter((replica) => replica !== all[0])
-        expect(new Placement(all.slice(1)).owners(shard, count)).toEqual(expect.arrayContaining(remaining))
-      }),
+      fc.property(
+        members,
+        fc.constantFrom(...SHARDS.slice(0, 16)),
+        fc.integer({ min: 1, max: 5 }),
+        (all, shard, count) => {
+          const placement = new Placement(all)
+          const replicas = placement.owners(shard, count)
+          const zones = (list: readonly Candidate[]): number => new Set(list.map(({ zone }) => zone)).size
+          expect(replicas[0]).toBe(placement.owner(shard))
+          expect(zones(replicas)).toBe(Math.min(count, zones(placement.candidates)))
+          const remaining = replicas.filter((replica) => replica !== all[0])
+          expect(new Placement(all.slice(1)).owners(shard, count)).toEqual(expect.arrayContaining(remaining))
+        },
+      ),
       { numRuns: 1000 },
     )
   })
@@ -76,7 +84,11 @@ describe('placement', () => {
 
   it('gives each member a share that is proportional to its weight', () => {
     const all = [0.5, 1, 1, 2.5, 5].map((weight, i) => candidate(`web-${i}`, weight))
-    const owners = ownersOf(all, Array.from({ length: SHARD_COUNT }, (_, i) => shardOf(`user:${i}`)))
-    for (const one of all) expect(owners.filter((owner) => owner === one).length / SHARD_COUNT).toBeCloseTo(one.weight / 10, 2)
+    const owners = ownersOf(
+      all,
+      Array.from({ length: SHARD_COUNT }, (_, i) => shardOf(`user:${i}`)),
+    )
+    for (const one of all)
+      expect(owners.filter((owner) => owner === one).length / SHARD_COUNT).toBeCloseTo(one.weight / 10, 2)
   })
 })

@@ -1,0 +1,36 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { parseArgs } from 'node:util'
+import { createNode } from 'hearsay'
+import { forwardToOwner } from 'hearsay/http'
+import { ring } from 'hearsay/plugins'
+
+const { values } = parseArgs({
+  options: {
+    name: { type: 'string', default: 'counter-1' },
+    http: { type: 'string', default: '8080' },
+    bind: { type: 'string', default: '127.0.0.1:7946' },
+    join: { type: 'string', multiple: true, default: [] },
+  },
+})
+const { name, http, bind, join } = values
+
+const node = await createNode({ name, bind, join, tags: { http }, plugins: [ring()] })
+const counts = new Map<string, number>()
+const counters = node.ring('counters', { state: counts })
+const forward = forwardToOwner(counters, { key: (request) => request.url, onError: (error) => console.error(error) })
+
+const server = createServer((request, response) =>
+  forward(request, response, () => {
+    const key = request.url as string
+    if (request.method === 'POST') counts.set(key, (counts.get(key) ?? 0) + 1)
+    response.end(`${JSON.stringify({ count: counts.get(key) ?? 0, owner: name })}\n`)
+  }),
+)
+await once(server.listen(Number(http), node.member(name)?.host), 'listening')
+await counters.ready()
+console.log(`${name} is ready`)
+
+await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')])
+await node.leave() // hands the counts over; the server forwards every request meanwhile
+await once(server.close(), 'close')

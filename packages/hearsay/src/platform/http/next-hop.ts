@@ -1,0 +1,37 @@
+import { HearsayError } from '../../base/errors.ts'
+import type { Member } from '../../node/api.ts'
+import type { Ring, RingChange, RingMember } from '../../plugins/ring/api.ts'
+
+/** The part of a ring that forwarding uses. */
+export type Owners = Pick<Ring, 'acquire' | 'owner' | 'members'> & {
+  on(event: 'change', listener: (change: RingChange) => void): unknown
+}
+
+/** One entry and one listener per ring, however many routes forward through it. */
+const lastMembers = new WeakMap<Owners, readonly RingMember[]>()
+
+/** Remembers the members of a ring for the time after it has closed. @throws {HearsayError} `ERR_CLOSED` */
+export function trackMembers(ring: Owners): void {
+  if (lastMembers.has(ring)) return
+  lastMembers.set(ring, ring.members())
+  ring.on('change', ({ members }) => lastMembers.set(ring, members))
+}
+
+/**
+ * Resolves with the function that releases a key if this member owns it, and otherwise with the member to forward to. A
+ * member that has left still gets requests until its server closes, and passes them to any member that it last knew.
+ */
+export async function holdOrLocate(
+  ring: Owners,
+  key: string,
+  options: { readonly signal: AbortSignal; readonly timeoutMs: number },
+): Promise<(() => void) | Member> {
+  try {
+    return (await ring.acquire(key, options)) ?? ring.owner(key)
+  } catch (error) {
+    const others = lastMembers.get(ring)?.filter(({ member }) => !member.self) ?? []
+    const other = others[Math.floor(Math.random() * others.length)]
+    if (other === undefined || !(error instanceof HearsayError) || error.code !== 'ERR_CLOSED') throw error
+    return other.member
+  }
+}
