@@ -16,6 +16,10 @@ export { assertWithinStepLimit, compileExpression } from './plugins/serf/tag-exp
 export { OPINION, SURVEY, VIEW, viewRequest } from './plugins/diagnostics/responders.ts'
 export { GROUPS, differingGroups, isRunning } from './plugins/diagnostics/view-digest.ts'
 
+// The rings of a cluster, for `hearsay ring`
+export { type RingDescription, type RingParticipant, describeRings } from './plugins/ring/describe.ts'
+export { SHARD_COUNT, shardOf } from './protocols/sharding/placement.ts'
+
 // Validation of configuration files, requests and scenarios without starting a node
 export { DEFAULT_LEAVE_TIMEOUT_MS } from './node/leave.ts'
 export { checkDelay, checkOptionTypes } from './node/option-types.ts'

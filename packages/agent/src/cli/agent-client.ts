@@ -27,6 +27,9 @@ import type {
   SilencesResponse,
   RotationLine,
   ReloadResponse,
+  RingOwnersResponse,
+  RingResponse,
+  RingsResponse,
   RttResponse,
   StatsResponse,
   StatusResponse,
@@ -144,6 +147,18 @@ export class AgentClient {
   /** @param b - Defaults to the agent itself. */
   rtt(a: string, b?: string): Promise<RttResponse> {
     return this.#request('GET', withQuery('rtt', { a, b }))
+  }
+
+  rings(): Promise<RingsResponse> {
+    return this.#request('GET', 'rings')
+  }
+
+  ring(name: string): Promise<RingResponse> {
+    return this.#request('GET', withQuery('ring', { name }))
+  }
+
+  ringOwners(name: string, key: string, count?: string): Promise<RingOwnersResponse> {
+    return this.#request('GET', withQuery('ring/owners', { name, key, count }))
   }
 
   coordinates(): Promise<CoordinatesResponse> {

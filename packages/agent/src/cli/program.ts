@@ -46,6 +46,7 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
     ping: async () => (await import('./commands/ping.ts')).pingCommand(),
     reach: async () => (await import('./commands/reach.ts')).reachCommand(),
     rtt: async () => (await import('./commands/rtt.ts')).rttCommand(),
+    ring: async () => (await import('./commands/ring.ts')).ringCommand(),
     trace: async () => (await import('./commands/trace.ts')).traceCommand(),
     top: async () => (await import('./commands/top.ts')).topCommand(),
     debug: async () => (await import('./commands/debug.ts')).debugCommand(),

@@ -24,6 +24,7 @@ import {
 } from './responses.ts'
 import { addQueryRoutes } from './query-routes.ts'
 import type { StatusResponse } from './status-response.ts'
+import { addRingRoutes } from './ring-routes.ts'
 import { addStoreRecoveryRoutes } from './store-recovery-routes.ts'
 import { addStoreRoutes } from './store-routes.ts'
 import { addTopicRoutes } from './topic-routes.ts'
@@ -74,6 +75,7 @@ export function addNodeRoutes(http: FastifyInstance, agent: RouteTarget): void {
   addTopicRoutes(http, agent.node)
   addKeyRoutes(http, agent.node)
   addCoordinateRoutes(http, agent.node)
+  addRingRoutes(http, agent.node)
   addStoreRoutes(http, agent.node, agent.stores)
   addStoreRecoveryRoutes(http, agent.node, agent.stores)
   addAlertmanagerRoutes(http, agent.node)

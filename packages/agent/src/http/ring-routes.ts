@@ -1,0 +1,133 @@
+import { setImmediate as yieldToEventLoop, setTimeout as sleep } from 'node:timers/promises'
+import type { FastifyInstance } from 'fastify'
+import type { HearsayNode } from 'hearsay'
+import { describeRings, type RingDescription, type RingParticipant, SHARD_COUNT, shardOf } from 'hearsay/internal'
+import * as v from 'valibot'
+import { RequestError } from './request-error.ts'
+import { SCHEMA, type Versioned } from './responses.ts'
+import { validate } from './validate.ts'
+
+interface Surveyed extends Versioned {
+  /** The members that did not answer. If they own keys, the other fields are inaccurate. */
+  readonly silent: readonly string[]
+}
+
+/** `GET rings`. `members` includes those that only send requests. */
+export interface RingsResponse extends Surveyed {
+  readonly rings: readonly {
+    readonly name: string
+    readonly owners: number
+    readonly members: number
+    readonly keysToSend: number
+  }[]
+}
+
+/** `GET ring`. */
+export interface RingResponse extends Surveyed {
+  readonly name: string
+  /** The highest ratio of a member's share to the share that its weight entitles it to, or null without owners. */
+  readonly maxOverMean: number | null
+  readonly members: readonly {
+    readonly name: string
+    readonly zone: string | null
+    readonly weight: number
+    /** The fraction of all keys, from 0 to 1. */
+    readonly share: number
+    /** Measured over one second. Null if the member opened the ring during that time. */
+    readonly requestsPerSecond: number | null
+    readonly movedShards: number
+    /** The keys that the member still has to hand over, and the requests that wait there for a handoff. */
+    readonly keysToSend: number
+    readonly waiting: number
+  }[]
+}
+
+/** `GET ring/owners`. The first member is the owner, and the others are for replicas. */
+export interface RingOwnersResponse extends Surveyed {
+  readonly name: string
+  readonly key: string
+  readonly owners: readonly { readonly name: string; readonly zone: string | null }[]
+}
+
+const LOAD_WINDOW_MS = 1000
+const name = v.pipe(v.string(), v.maxLength(100))
+const ringQuery = v.strictObject({ name })
+const ownersQuery = v.strictObject({
+  name,
+  key: v.string(),
+  count: v.optional(v.pipe(v.string(), v.regex(/^[1-9]\d?$/, 'must be from 1 to 99')), '3'),
+})
+
+/** Adds the routes that describe the cluster's rings. The agent is not in any ring, so it asks the members. */
+export function addRingRoutes(http: FastifyInstance, node: HearsayNode): void {
+  http.get('/v1/hearsay/rings', async (): Promise<RingsResponse> => {
+    const { rings, silent } = await describeRings(node)
+    const summaries = rings.map((ring) => ({
+      name: ring.name,
+      owners: ring.placement.candidates.length,
+      members: ring.participants.length,
+      keysToSend: ring.participants.reduce((sum, { keysToSend }) => sum + keysToSend, 0),
+    }))
+    return { schema: SCHEMA, rings: summaries, silent }
+  })
+  http.get('/v1/hearsay/ring', async (request): Promise<RingResponse> => {
+    const query = validate(ringQuery, request.query)
+    const startedAt = performance.now()
+    const earlier = await findRing(node, query.name)
+    await sleep(Math.max(0, startedAt + LOAD_WINDOW_MS - performance.now()))
+    const seconds = (performance.now() - startedAt) / 1000
+    const ring = await findRing(node, query.name)
+    const shares = await sharesOf(ring)
+    const rateOf = ({ member, served }: RingParticipant): number | null => {
+      const before = earlier.participants.find((other) => other.member.instance === member.instance)?.served
+      return before === undefined || before > served ? null : (served - before) / seconds
+    }
+    const members = ring.participants.map((participant) => {
+      const { member, weight, claims, keysToSend, waiting } = participant
+      const load = { share: shares.get(member.name) ?? 0, requestsPerSecond: rateOf(participant) }
+      return {
+        name: member.name,
+        zone: member.zone ?? null,
+        weight,
+        ...load,
+        movedShards: claims.size,
+        keysToSend,
+        waiting,
+      }
+    })
+    const totalWeight = members.reduce((sum, { weight }) => sum + weight, 0)
+    const ratios = members.filter(({ weight }) => weight > 0).map(({ share, weight }) => (share * totalWeight) / weight)
+    const maxOverMean = ratios.length === 0 ? null : Math.max(...ratios)
+    return { schema: SCHEMA, name: ring.name, maxOverMean, members, silent: ring.silent }
+  })
+  http.get('/v1/hearsay/ring/owners', async (request): Promise<RingOwnersResponse> => {
+    const { key, count, ...query } = validate(ownersQuery, request.query)
+    const { placement, silent } = await findRing(node, query.name)
+    const owners = placement
+      .owners(shardOf(key), Number(count))
+      .map((owner) => ({ name: owner.name, zone: node.member(owner.name)?.zone ?? null }))
+    if (owners.length === 0)
+      throw new RequestError(404, 'ERR_EMPTY_RING', `no member owns keys in ring "${query.name}"`)
+    return { schema: SCHEMA, name: query.name, key, owners, silent }
+  })
+}
+
+async function findRing(node: HearsayNode, wanted: string): Promise<RingDescription & { silent: readonly string[] }> {
+  const { rings, silent } = await describeRings(node)
+  const ring = rings.find((one) => one.name === wanted)
+  if (ring !== undefined) return { ...ring, silent }
+  const known = rings.length === 0 ? '' : `; the rings are: ${rings.map((one) => one.name).join(', ')}`
+  const unknown = silent.length === 0 ? '' : `; no answer from: ${silent.join(', ')}`
+  throw new RequestError(404, 'ERR_NO_SUCH_RING', `no member reports the ring "${wanted}"${known}${unknown}`)
+}
+
+/** With 1,000 members, this takes two seconds of CPU time, during which the agent must still answer probes. */
+async function sharesOf({ placement }: RingDescription): Promise<Map<string | undefined, number>> {
+  const shares = new Map<string | undefined, number>()
+  for (let shard = 0; shard < SHARD_COUNT; shard++) {
+    const owner = placement.owner(shard)?.name
+    shares.set(owner, (shares.get(owner) ?? 0) + 1 / SHARD_COUNT)
+    if (shard % 1024 === 0) await yieldToEventLoop()
+  }
+  return shares
+}
