@@ -20,7 +20,7 @@ export class Members {
   readonly #directory: MemberDirectory
   readonly #events: EventDispatcher
   /** The objects that the application has seen. Each is frozen and reused until its member changes. */
-  readonly #views = new Map<string, { readonly member: Member; readonly meta: Uint8Array }>()
+  readonly #views = new Map<string, { readonly member: Member; readonly meta: Uint8Array; readonly peer: PeerId }>()
   readonly #roundTrips = new DurationHistogram()
 
   constructor(layers: MembershipLayers, book: AddressBook, directory: MemberDirectory, events: EventDispatcher) {
@@ -139,7 +139,6 @@ export class Members {
   #toMember(row: SerfMember, isKept = true): Member {
     const swim = this.#layers.swim.layer
     const cached = this.#views.get(row.node)
-    const address = this.#book.describe(row.peer)
     const live = swim.find(row.node)
     const status: MemberStatus = row.status === 'alive' && live?.state === 'suspect' ? 'suspect' : row.status
     const incarnation = live?.incarnation ?? row.incarnation
@@ -148,14 +147,15 @@ export class Members {
     const isSame =
       old !== undefined &&
       cached?.meta === row.meta &&
+      cached.peer === row.peer &&
       old.status === status &&
-      old.address === address &&
       old.incarnation === incarnation &&
       old.statusLtime === row.statusLtime &&
       old.versions === row.versions &&
       old.transports.datagram === transports.datagram &&
       old.transports.stream === transports.stream
     if (isSame) return old
+    const address = this.#book.describe(row.peer)
     const trailer = readTrailer(row.meta)
     const location = trailer && readLocation(trailer.location)
     const member: Member = Object.freeze({
@@ -174,7 +174,7 @@ export class Members {
       transports: Object.freeze(transports),
       self: row.node === swim.node,
     })
-    if (isKept || cached !== undefined) this.#views.set(row.node, { member, meta: row.meta })
+    if (isKept || cached !== undefined) this.#views.set(row.node, { member, meta: row.meta, peer: row.peer })
     return member
   }
 }
