@@ -416,6 +416,8 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   ERR_NOT_CAUGHT_UP: EXIT.refused,
   ERR_NO_SUCH_KEY: EXIT.notFound,
   ERR_NO_SUCH_STORE: EXIT.notFound,
+  ERR_NO_SUCH_RING: EXIT.notFound,
+  ERR_EMPTY_RING: EXIT.notFound,
   ERR_TIMEOUT: EXIT.timeout,
   ERR_NO_SUCH_MEMBER: EXIT.notFound,
   ERR_MEMBER_ALIVE: EXIT.refused,
