@@ -26,11 +26,11 @@ async function lookups(): Promise<void> {
   const rivals: Lookup[] = [(key) => first.owner(key).name, hashring(names, () => 1)]
   printRow('keys', 'ring.owner(), M/s', 'hashring, M/s', 'ratio')
   for (const [label, distinct] of [
-    ['200,000 distinct', 200_000],
+    ['50,000 distinct', 50_000],
     ['1,000 repeated', 1000],
   ] as const) {
     const pool = createKeys(distinct)
-    const reused = Array.from({ length: 200_000 }, (_, i) => pool[i % distinct] as string)
+    const reused = Array.from({ length: 50_000 }, (_, i) => pool[i % distinct] as string)
     // A server parses a new string for each request, which V8 must hash again to find it in hashring's cache.
     const parsed = (): string[] => reused.map((key) => Buffer.from(key).toString())
     for (const [kind, keys] of [

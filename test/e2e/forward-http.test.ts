@@ -25,7 +25,7 @@ describe('examples/forward-http', () => {
         ...options,
         ...seeds.map((seed) => `--join=${seed}`),
       ]
-      const child = tracked(spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] }))
+      const child = tracked(spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'] }))
       children[i] = child
       await once(child.stdout, 'data')
     }
