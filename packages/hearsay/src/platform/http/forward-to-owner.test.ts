@@ -328,16 +328,17 @@ describe('retries and errors', () => {
   })
 
   it('answers 504 and disconnects from an owner that does not respond', async () => {
-    const [entry, owner] = await pair(() => undefined, { timeoutMs: 300 })
+    const [entry, owner] = await pair(() => undefined)
     const closed = once(owner.server, 'connection').then(([socket]) => once(socket, 'close'))
-    expect(await call(entry)).toEqual(failure(504, 'ERR_TIMEOUT'))
+    const headers = { 'hearsay-timeout-ms': 1000 }
+    expect(await call(entry, { headers })).toEqual(failure(504, 'ERR_TIMEOUT'))
     await closed
   })
 
   it.each(['breaks off', 'stalls'])('does not let a response that %s look complete', async (fault) => {
     const [entry] = await pair(
       (request, response) => response.write('start', () => fault === 'stalls' || request.socket.destroy()),
-      { timeoutMs: 500 },
+      { timeoutMs: 1000 },
     )
     await expect(call(entry)).rejects.toMatchObject({ code: 'ECONNRESET' })
     expect(entry.errors).toMatchObject([{ code: 'ERR_MEMBER_LOST' }])
