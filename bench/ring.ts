@@ -38,7 +38,7 @@ async function lookups(): Promise<void> {
       ['reused strings', () => reused],
     ] as const) {
       const rounds = Array.from({ length: 5 }, () => rivals.map((lookup) => lookupRate(lookup, keys) / 1e6))
-      const [ours = 0, theirs = 0] = rivals.map((_, i) =>
+      const [ours = 0, theirs = 0] = [0, 1].map((i) =>
         quantile(
           rounds.map((round) => round[i] as number),
           0.5,

@@ -33,13 +33,13 @@ describe('examples/forward-http', () => {
 
     // Like a load balancer, the clients avoid the server that restarts. The other servers still forward to it.
     let entry = 0
-    let isRunning = true
+    const stop = new AbortController()
     const counts = Array.from({ length: KEYS }, () => 0)
     const entries = [...counts]
     const owners = new Set<string | undefined>()
     const problems: string[] = []
     const clients = counts.map(async (_, key) => {
-      for (; isRunning; counts[key] = (counts[key] as number) + 1) {
+      for (; !stop.signal.aborted; counts[key] = (counts[key] as number) + 1) {
         entries[key] = entry
         const response = await fetch(`http://127.0.0.1:${ports[entry]}/${key}`, { method: 'POST', body: 'one' })
         const { count, owner, code } = (await response.json()) as { count?: number; owner?: string; code?: string }
@@ -65,7 +65,7 @@ describe('examples/forward-http', () => {
 
     children[1]?.kill('SIGKILL')
     await allProgress()
-    isRunning = false
+    stop.abort()
     await Promise.all(clients)
     expect(problems.filter((problem) => problem !== 'wrong count' && problem !== 'ERR_MEMBER_LOST')).toEqual([])
     expect(problems).toContain('wrong count')

@@ -60,56 +60,60 @@ const ownersQuery = v.strictObject({
 
 /** Adds the routes that describe the cluster's rings. The agent is not in any ring, so it asks the members. */
 export function addRingRoutes(http: FastifyInstance, node: HearsayNode): void {
-  http.get('/v1/hearsay/rings', async (): Promise<RingsResponse> => {
-    const { rings, silent } = await describeRings(node)
-    const summaries = rings.map((ring) => ({
-      name: ring.name,
-      owners: ring.placement.candidates.length,
-      members: ring.participants.length,
-      keysToSend: ring.participants.reduce((sum, { keysToSend }) => sum + keysToSend, 0),
-    }))
-    return { schema: SCHEMA, rings: summaries, silent }
-  })
-  http.get('/v1/hearsay/ring', async (request): Promise<RingResponse> => {
-    const query = validate(ringQuery, request.query)
-    const startedAt = performance.now()
-    const earlier = await findRing(node, query.name)
-    await sleep(Math.max(0, startedAt + LOAD_WINDOW_MS - performance.now()))
-    const seconds = (performance.now() - startedAt) / 1000
-    const ring = await findRing(node, query.name)
-    const shares = await sharesOf(ring)
-    const rateOf = ({ member, served }: RingParticipant): number | null => {
-      const before = earlier.participants.find((other) => other.member.instance === member.instance)?.served
-      return before === undefined || before > served ? null : (served - before) / seconds
+  http.get('/v1/hearsay/rings', () => listRings(node))
+  http.get('/v1/hearsay/ring', ({ query }) => measureRing(node, validate(ringQuery, query)))
+  http.get('/v1/hearsay/ring/owners', ({ query }) => findOwners(node, validate(ownersQuery, query)))
+}
+
+async function listRings(node: HearsayNode): Promise<RingsResponse> {
+  const { rings, silent } = await describeRings(node)
+  const summaries = rings.map((ring) => ({
+    name: ring.name,
+    owners: ring.placement.candidates.length,
+    members: ring.participants.length,
+    keysToSend: ring.participants.reduce((sum, { keysToSend }) => sum + keysToSend, 0),
+  }))
+  return { schema: SCHEMA, rings: summaries, silent }
+}
+
+async function measureRing(node: HearsayNode, query: { name: string }): Promise<RingResponse> {
+  const startedAt = performance.now()
+  const earlier = await findRing(node, query.name)
+  await sleep(Math.max(0, startedAt + LOAD_WINDOW_MS - performance.now()))
+  const seconds = (performance.now() - startedAt) / 1000
+  const ring = await findRing(node, query.name)
+  const shares = await sharesOf(ring)
+  const rateOf = ({ member, served }: RingParticipant): number | null => {
+    const before = earlier.participants.find((other) => other.member.instance === member.instance)?.served
+    return before === undefined || before > served ? null : (served - before) / seconds
+  }
+  const members = ring.participants.map((participant) => {
+    const { member, weight, claims, keysToSend, waiting } = participant
+    const load = { share: shares.get(member.name) ?? 0, requestsPerSecond: rateOf(participant) }
+    return {
+      name: member.name,
+      zone: member.zone ?? null,
+      weight,
+      ...load,
+      movedShards: claims.size,
+      keysToSend,
+      waiting,
     }
-    const members = ring.participants.map((participant) => {
-      const { member, weight, claims, keysToSend, waiting } = participant
-      const load = { share: shares.get(member.name) ?? 0, requestsPerSecond: rateOf(participant) }
-      return {
-        name: member.name,
-        zone: member.zone ?? null,
-        weight,
-        ...load,
-        movedShards: claims.size,
-        keysToSend,
-        waiting,
-      }
-    })
-    const totalWeight = members.reduce((sum, { weight }) => sum + weight, 0)
-    const ratios = members.filter(({ weight }) => weight > 0).map(({ share, weight }) => (share * totalWeight) / weight)
-    const maxOverMean = ratios.length === 0 ? null : Math.max(...ratios)
-    return { schema: SCHEMA, name: ring.name, maxOverMean, members, silent: ring.silent }
   })
-  http.get('/v1/hearsay/ring/owners', async (request): Promise<RingOwnersResponse> => {
-    const { key, count, ...query } = validate(ownersQuery, request.query)
-    const { placement, silent } = await findRing(node, query.name)
-    const owners = placement
-      .owners(shardOf(key), Number(count))
-      .map((owner) => ({ name: owner.name, zone: node.member(owner.name)?.zone ?? null }))
-    if (owners.length === 0)
-      throw new RequestError(404, 'ERR_EMPTY_RING', `no member owns keys in ring "${query.name}"`)
-    return { schema: SCHEMA, name: query.name, key, owners, silent }
-  })
+  const totalWeight = members.reduce((sum, { weight }) => sum + weight, 0)
+  const ratios = members.filter(({ weight }) => weight > 0).map(({ share, weight }) => (share * totalWeight) / weight)
+  const maxOverMean = ratios.length === 0 ? null : Math.max(...ratios)
+  return { schema: SCHEMA, name: ring.name, maxOverMean, members, silent: ring.silent }
+}
+
+async function findOwners(node: HearsayNode, query: v.InferOutput<typeof ownersQuery>): Promise<RingOwnersResponse> {
+  const { key, count } = query
+  const { placement, silent } = await findRing(node, query.name)
+  const owners = placement
+    .owners(shardOf(key), Number(count))
+    .map((owner) => ({ name: owner.name, zone: node.member(owner.name)?.zone ?? null }))
+  if (owners.length === 0) throw new RequestError(404, 'ERR_EMPTY_RING', `no member owns keys in ring "${query.name}"`)
+  return { schema: SCHEMA, name: query.name, key, owners, silent }
 }
 
 async function findRing(node: HearsayNode, wanted: string): Promise<RingDescription & { silent: readonly string[] }> {

@@ -20,7 +20,10 @@ import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { HearsayError } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
 import type { RingMember } from '../../plugins/ring/api.ts'
+import { ring } from '../../plugins/ring/index.ts'
+import { createNode } from '../create-node.ts'
 import { type ForwardOptions, forwardToOwner } from './index.ts'
+import type { Owners } from './next-hop.ts'
 
 /** One member's view of a ring, which the test sets. `examples/forward-http` is tested with real rings. */
 class View extends EventEmitter {
@@ -380,7 +383,7 @@ describe('retries and errors', () => {
 describe('frameworks', () => {
   const post = { method: 'POST', path: '/carts/7?x=1', headers: { 'content-type': 'application/json' } }
 
-  async function expressSite(name: string, view: View, parsesFirst = false): Promise<{ port: number }> {
+  async function expressSite(name: string, view: Owners, parsesFirst = false): Promise<{ port: number }> {
     const app = express()
     if (parsesFirst) app.use(express.json())
     app.use('/carts/:id', forwardToOwner(view, { key: (request: Request<{ id: string }>) => request.params.id }))
@@ -388,7 +391,7 @@ describe('frameworks', () => {
     return { port: await listen(createServer(app)) }
   }
 
-  async function fastifySite(name: string, view: View): Promise<{ port: number }> {
+  async function fastifySite(name: string, view: Owners): Promise<{ port: number }> {
     type Route = { Params: { id: string } }
     const app = Fastify()
     app.addHook('onRequest', forwardToOwner(view, { key: (request: FastifyRequest<Route>) => request.params.id }))
@@ -409,6 +412,24 @@ describe('frameworks', () => {
     await waitUntil('the key is released', () => ownerView.held === 0)
     entryView.acquire = () => Promise.reject(new HearsayError('ERR_EMPTY_RING', 'empty'))
     expect(await call(entry, post, '{}')).toEqual(failure(503, 'ERR_EMPTY_RING'))
+  })
+
+  it('Express and Fastify forward to each other through a real ring, also after one has left it', async () => {
+    const options = { bind: '127.0.0.1:0', plugins: [ring()] }
+    await using a = await createNode({ name: 'a', ...options })
+    await using b = await createNode({ name: 'b', join: a.address, ...options })
+    const [ringA, ringB] = [a.ring('carts'), b.ring('carts')]
+    const sites = [await expressSite('a', ringA), await fastifySite('b', ringB)]
+    await Promise.all([a, b].map((node, i) => node.setTags({ http: String(sites[i]?.port) })))
+    await Promise.all([ringA.ready(), ringB.ready()])
+    const ownersOf = (id: string): Promise<unknown[]> =>
+      Promise.all(
+        sites.map(async (to) => JSON.parse((await call(to, { ...post, path: `/carts/${id}` }, '{}'))[1] ?? '')[0]),
+      )
+    const ids = ['a', 'b'].map((name) => '0123456789'.split('').find((id) => ringA.owner(id).name === name) as string)
+    expect((await Promise.all(ids.map(ownersOf))).flat()).toEqual(['a', 'a', 'b', 'b'])
+    await ringA.close()
+    expect((await Promise.all(ids.map(ownersOf))).flat()).toEqual(['b', 'b', 'b', 'b'])
   })
 
   it('reports a body parser that runs first, even on the owner', async () => {
