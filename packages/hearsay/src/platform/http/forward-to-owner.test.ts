@@ -231,14 +231,14 @@ describe('holding the key', () => {
     await sleep(60)
     expect(owner.view.held).toBe(1)
     response.end()
-    await waitUntil('the key is released', () => owner.view.held === 0, { timeoutMs: 4000 })
+    await waitUntil('the key is released', () => owner.view.held === 0, { timeoutMs: 3000 })
   })
 
   it('ends when the client leaves an endless response', async () => {
     const { owner, request, response } = await started()
     response.write('event')
     ;(await responseTo(request)).destroy()
-    await waitUntil('the key is released', () => owner.view.held === 0, { timeoutMs: 4000 })
+    await waitUntil('the key is released', () => owner.view.held === 0, { timeoutMs: 3000 })
   })
 
   it('ends for pipelined requests whose client disconnects', async () => {
@@ -247,7 +247,7 @@ describe('holding the key', () => {
     socket.write('GET / HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(3))
     await once(socket, 'data')
     socket.destroy()
-    await waitUntil('the key is released', () => owner.view.held === 0, { timeoutMs: 4000 })
+    await waitUntil('the key is released', () => owner.view.held === 0, { timeoutMs: 3000 })
   })
 
   it('does not start for a client that disconnects during the handoff', async () => {

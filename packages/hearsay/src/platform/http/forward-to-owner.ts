@@ -44,8 +44,8 @@ interface Exchange {
 
 /** Below the 5 s after which a Node.js server closes an idle connection. A shorter `Keep-Alive` hint overrides it. */
 const IDLE_CONNECTION_MS = 4000
-/** How long a handler keeps its key after its client has disconnected. Below the ring's handoff timeout. */
-const ABORT_GRACE_MS = 5000
+/** How long a handler keeps its key after its client has disconnected. The ring evicts a key after 5 s. */
+const ABORT_GRACE_MS = 4000
 /** A member's tags may arrive after its ring membership. This many attempts take about 2 s. */
 const MISSING_TAG_ATTEMPTS = 12
 
