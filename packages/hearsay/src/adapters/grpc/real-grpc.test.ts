@@ -124,6 +124,17 @@ describe.each([
     expect(a.member.isClosed).toBe(false)
   })
 
+  it('takes a member back that turns out not to be leaving', async () => {
+    const { net, node, add } = await cluster()
+    for (const name of ['a', 'b']) await add(name)
+    const { reaches } = connect()
+    await reaches('a', 'b')
+    void node.remove('a', { force: true })
+    await reaches('b')
+    await net.advance(5000)
+    await reaches('a', 'b')
+  })
+
   it.each(POLICIES)('reports zero instances, and recovers unaided, with %s', async (_policy, options) => {
     const { net, add, counts } = await cluster()
     const { call, reaches } = connect(undefined, options)
