@@ -52,6 +52,7 @@ describe('the bentocache bus between two processes', () => {
   it.each(cases)('affects exactly the namespace "%s" with %s', async (path, method, options) => {
     await call(reader, '', 'clear')
     for (const each of NAMESPACES) await call(reader, each, 'set', { key: 'k', value: 'old', tags: ['t'] })
+    for (const each of NAMESPACES) await call(reader, each, 'get', { key: 'k' }) // caches the state of the tag
     await flush(reader, writer)
     await call(writer, path, method, options)
     await flush(writer, reader)
