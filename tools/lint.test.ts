@@ -92,12 +92,15 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
     caught: {
       'packages/hearsay/src/node/a.ts': "import { readFileSync } from 'node:fs'",
       'packages/hearsay/src/plugins/a/a.ts': 'const at = Date.now()',
+      'packages/hearsay/src/plugins/a/b.ts': 'const at = new Date()',
+      'packages/hearsay/src/plugins/a/c.ts': 'const at = Date(0)',
       'packages/hearsay/src/transport/a.ts': 'setTimeout(f, 1)',
       'packages/hearsay/src/testing/a.ts': 'Buffer.from(text)',
     },
     allowed: {
       'packages/hearsay/src/platform/a.ts': "import { readFileSync } from 'node:fs'\nsetTimeout(f, 1)",
       'packages/hearsay/src/plugins/a/a.ts': 'await f()\nhost.setTimeout(f, 1)',
+      'packages/hearsay/src/plugins/a/b.ts': 'new Date(ms)\nDate.prototype.getTime',
       'packages/hearsay/src/plugins/a/a.test.ts': 'Buffer.from(text)',
     },
   },

@@ -7,8 +7,9 @@ const IMPURE =
 /** ECMAScript leaves the precision of these functions to the engine, so a replay on another engine could diverge. */
 const APPROXIMATE =
   /(?<![\w$])Math\s*\.\s*(?:random|log|log2|log10|log1p|exp|expm1|pow|sin|cos|tan|asin|acos|atan|atan2|sinh|cosh|tanh|cbrt|hypot)(?![\w$])/g
+/** `new Date(ms)` and `Date.prototype` are allowed, because they do not read the clock. */
 const NODE_GLOBAL =
-  /(?<![.\w$#])(?:(?:Buffer|performance|console|Date)(?=\s*[.(])|process\.(?:env|nextTick|hrtime|platform|on|cwd)\b|(?:setTimeout|setInterval|setImmediate)(?=\()(?![^\n]*[{}]$)|Math\.random)/gm
+  /(?<![.\w$#])(?:(?:Buffer|performance|console)(?=\s*[.(])|Date(?=\s*(?:\.(?!prototype\b)|\(\s*\)))|(?<!new )Date(?=\s*\()|process\.(?:env|nextTick|hrtime|platform|on|cwd)\b|(?:setTimeout|setInterval|setImmediate)(?=\()(?![^\n]*[{}]$)|Math\.random)/gm
 const POWER = /\*\*/g
 const ANY = /(?:(?::|<|,|\||&|=>)\s*|\bas\s+)any(?=\s*(?:[;,)>\]}=|&[]|$))/gm
 const SUPPRESSION = /@ts-(?:ignore|expect-error|nocheck)|\b(?:oxlint|eslint)-disable|\bbiome-ignore/g
