@@ -4,14 +4,16 @@ import * as grpc from '@grpc/grpc-js'
 import { createNode } from 'hearsay'
 import { grpcResolver } from 'hearsay/grpc'
 
+const toBytes = (text: string): Buffer => Buffer.from(text)
+
 /** Stands in for a service that is generated from a .proto file. */
 const who = {
   path: '/example.Orders/Who',
   requestStream: false,
   responseStream: false,
-  requestSerialize: Buffer.from,
+  requestSerialize: toBytes,
   requestDeserialize: String,
-  responseSerialize: Buffer.from,
+  responseSerialize: toBytes,
   responseDeserialize: String,
 }
 
@@ -34,7 +36,7 @@ const stopB = await startServer('b', node.address)
 
 const client = new grpc.Client('hearsay:///orders', grpc.credentials.createInsecure())
 const call = promisify((done: grpc.requestCallback<string>) => {
-  client.makeUnaryRequest(who.path, Buffer.from, String, 'who?', new grpc.Metadata({ waitForReady: true }), done)
+  client.makeUnaryRequest(who.path, toBytes, String, 'who?', new grpc.Metadata({ waitForReady: true }), done)
 })
 
 const seen = new Set<string>()

@@ -42,7 +42,8 @@ describe('the bentocache bus between two processes', () => {
   })
 
   afterAll(async () => {
-    await Promise.all([writer, reader].map((child) => child.kill('SIGKILL') && once(child, 'exit')))
+    const running = [writer, reader].filter((child) => child.kill('SIGKILL'))
+    await Promise.all(running.map((child) => once(child, 'exit')))
     rmSync(directory, { recursive: true })
   })
 

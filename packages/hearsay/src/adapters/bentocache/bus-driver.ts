@@ -59,7 +59,8 @@ export class BusDriver {
     const topic = this.#topics.get(channel)
     if (topic === undefined) throw new HearsayError('ERR_CLOSED', 'the cache has been disconnected')
     // peers read the time of a tag's invalidation from L2, so without L2 they would keep the tagged entries
-    const mustClear = !this.#hasL2 && message.keys.some((key) => String(key).startsWith(TAG_KEY_PREFIX))
+    const mustClear =
+      !this.#hasL2 && message.keys.some((key) => typeof key === 'string' && key.startsWith(TAG_KEY_PREFIX))
     const clear = { ...message, type: 'clear', keys: [] }
     try {
       await topic.publish([this.#id, mustClear ? clear : message])

@@ -1,5 +1,5 @@
 import { badOption } from '../../base/errors.ts'
-import { checkNode } from '../check-node.ts'
+import { checkNode } from '../../plugins/shared/check-node.ts'
 import { BusDriver, type BusNode, type LocalCache } from './bus-driver.ts'
 
 /** The parts of a `bentostore()` that the bus uses. */

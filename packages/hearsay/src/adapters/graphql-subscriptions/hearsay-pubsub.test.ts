@@ -33,7 +33,7 @@ describe('HearsayPubSub', () => {
     const engine: PubSubEngine = local
     const isEven = (payload?: { count: number }): boolean => (payload?.count ?? 1) % 2 === 0
     const results = take(await subscribeToCount(withFilter(() => engine.asyncIterableIterator(['x', 'y']), isEven)), 4)
-    for (const [count, trigger] of [...'xxyyzzxxyy'].entries()) await remote.publish(trigger, { count })
+    for (const [count, trigger] of 'xxyyzzxxyy'.split('').entries()) await remote.publish(trigger, { count })
     expect((await net.settle(results)).map(({ data }) => data?.['count'])).toEqual([0, 2, 6, 8])
   })
 
@@ -48,7 +48,9 @@ describe('HearsayPubSub', () => {
   it('gives local and remote subscribers equal values, and rejects unsupported ones at publish', async () => {
     const { net, remote, local } = await twoEngines()
     const received = Promise.all([local, remote].map((engine) => take(engine.asyncIterableIterator('x'), 2)))
-    await expect(local.publish('x', { user: new (class User {})() })).rejects.toMatchObject({ code: 'ERR_NOT_PLAIN' })
+    await expect(local.publish('x', { link: new URL('https://example.com') })).rejects.toMatchObject({
+      code: 'ERR_NOT_PLAIN',
+    })
     await expect(local.publish('x', new Uint8Array(17e6))).rejects.toMatchObject({ code: 'ERR_TOO_LARGE' })
     const payload = { at: new Date(5), id: 7n, seen: new Set(['a']) }
     const expected = [structuredClone(payload), undefined]

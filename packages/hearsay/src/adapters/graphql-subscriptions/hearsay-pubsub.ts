@@ -7,7 +7,7 @@ import { safely } from '../../node/safely.ts'
 import type { PubSubApi, Topic, TopicGap, TopicMessage } from '../../plugins/pubsub/index.ts'
 import { type Codec, type CodecName, encodeValue, resolveCodec } from '../../plugins/shared/codec.ts'
 import { decodeStructured, encodeStructured } from '../../plugins/shared/structured-codec.ts'
-import { checkNode } from '../check-node.ts'
+import { checkNode } from '../../plugins/shared/check-node.ts'
 import { TriggerIterator } from './trigger-iterator.ts'
 
 /** Options for {@link HearsayPubSub}. */

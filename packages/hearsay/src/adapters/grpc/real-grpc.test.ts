@@ -7,13 +7,14 @@ import { createNode } from '../../index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { type GrpcModule, grpcResolver } from './index.ts'
 
+const toBytes = (text: string): Buffer => Buffer.from(text)
 const METHOD = {
   path: '/test.Names/Get',
   requestStream: false,
   responseStream: false,
-  requestSerialize: Buffer.from,
+  requestSerialize: toBytes,
   requestDeserialize: String,
-  responseSerialize: Buffer.from,
+  responseSerialize: toBytes,
   responseDeserialize: String,
 }
 const PICK_FIRST = { 'grpc.service_config': JSON.stringify({ loadBalancingConfig: [{ pick_first: {} }] }) }
@@ -51,7 +52,7 @@ describe.each([
     const call = (waitForReady = false): Promise<string> =>
       new Promise((resolve) => {
         const [metadata, deadline] = [new grpc.Metadata({ waitForReady }), Date.now() + 20_000]
-        client.makeUnaryRequest(METHOD.path, Buffer.from, String, 'name?', metadata, { deadline }, (error, name) =>
+        client.makeUnaryRequest(METHOD.path, toBytes, String, 'name?', metadata, { deadline }, (error, name) =>
           resolve(name ?? String(error?.message)),
         )
       })
@@ -61,7 +62,7 @@ describe.each([
         seen = [...new Set(await Promise.all(Array.from({ length: 6 }, () => call())))].sort()
         return String(seen) === String(names)
       }
-      await waitUntil(`calls reach ${names}`, isMet, { timeoutMs: 20_000, seen: () => seen })
+      await waitUntil(`calls reach ${names.join()}`, isMet, { timeoutMs: 20_000, seen: () => seen })
     }
     return { call, reaches, channel: client.getChannel() }
   }
@@ -127,6 +128,7 @@ describe.each([
   it('takes a member back that turns out not to be leaving', async () => {
     const { net, node, add } = await cluster()
     for (const name of ['a', 'b']) await add(name)
+    await net.advance(3000) // a removal that races with the member's join is not refuted
     const { reaches } = connect()
     await reaches('a', 'b')
     void node.remove('a', { force: true })

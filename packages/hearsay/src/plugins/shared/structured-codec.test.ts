@@ -31,7 +31,9 @@ const { value: values } = fc.letrec((tie) => ({
 describe('the structured codec', () => {
   it('returns an equal value', () => {
     fc.assert(
-      fc.property(values, (value) => void expect(roundTrip(value)).toStrictEqual(value)),
+      fc.property(values, (value) => {
+        expect(roundTrip(value)).toStrictEqual(value)
+      }),
       { numRuns: 1000 },
     )
   })

@@ -75,7 +75,7 @@ function writeObject(value: object, into: ByteWriter, nesting: number): void {
     into.double(value.getTime())
   } else if (isBuiltIn(value, 'Map', Map.prototype, 'has')) writeItems(TYPES.map, [...value].flat(), into, nesting)
   else if (isBuiltIn(value, 'Set', Set.prototype, 'has')) writeItems(TYPES.set, [...value], into, nesting)
-  else throw unsupported(`an instance of ${String(value.constructor?.name)}`)
+  else throw unsupported(`an instance of ${value.constructor?.name}`)
 }
 
 /** Returns whether the object's class extends no other class. */
