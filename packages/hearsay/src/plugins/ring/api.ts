@@ -63,7 +63,7 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
  * The handoff hooks of a ring. A `Map` implements them.
  *
  * When a key moves, the old owner waits for the key's running requests and calls `get`. The new owner calls `set`, the old
- * owner calls `delete`, and only then does the new owner serve the key. If `get` or `set` fails, it is retried.
+ * owner calls `delete`, and only then does the new owner serve the key. If a hook fails, these steps are repeated.
  */
 export interface RingState<State> {
   /** Returns the keys that have state on this node. It is called after each change that may move keys away. */
@@ -139,7 +139,7 @@ export interface Ring<Request = unknown, Response = unknown> extends EventEmitte
   acquire(key: string, options?: RequestOptions): Promise<(() => void) | undefined>
   /**
    * Moves a key to a member, where it stays until it is moved again or the member leaves the ring. The other keys in its
-   * shard, 1 in 131,072, move with it. Resolves when the member has accepted; the handoff follows.
+   * shard, 1 in 131,072, move with it. Resolves when the ring's members know of the move; the handoff follows.
    *
    * @throws {HearsayError} `ERR_NO_SUCH_MEMBER` if the member owns no keys in this ring; `ERR_BUSY` if 1,024 shards have
    *   been moved to it; `ERR_UNAVAILABLE`; `ERR_MEMBER_LOST`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.

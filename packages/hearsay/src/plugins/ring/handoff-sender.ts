@@ -29,8 +29,8 @@ export class HandoffSender {
   readonly #onProgress: () => void
   /** The shard of each key that has work or state here, but another owner. */
   readonly #outgoing = new Map<string, number>()
-  /** The keys between `get` and `delete`. They must not be served or installed, even if this node owns them again. */
-  readonly #sending = new Set<string>()
+  /** The recipient of each key between `get` and `delete`. It is neither served nor installed, even if owned again. */
+  readonly #sending = new Map<string, string>()
   readonly #queues = new Map<string, Set<string>>()
   readonly #cancelEvictions = new Map<string, () => void>()
   #isClosed = false
@@ -49,6 +49,12 @@ export class HandoffSender {
   /** Whether an outgoing key is still being worked on or sent. */
   get isBusy(): boolean {
     return this.#sending.size > 0 || [...this.#holds.keys()].some((key) => this.#outgoing.has(key))
+  }
+
+  /** Whether a key that this node owns again is still being sent. */
+  get isSendingOwnKey(): boolean {
+    for (const key of this.#sending.keys()) if (this.#ring.ownership.isOwner(shardOf(key))) return true
+    return false
   }
 
   isSending(key: string): boolean {
@@ -121,15 +127,17 @@ export class HandoffSender {
     this.#queues.delete(owner)
   }
 
-  /** Returns false if the owner refused a key. */
+  /** Returns false if the owner refused a key, or too many keys are on their way to it. */
   async #sendBatch(owner: string, queue: Set<string>, state: RingState<unknown>): Promise<boolean> {
     const { host, ownership, settings } = this.#ring
+    const room = MAX_BATCH_KEYS - [...this.#sending.values()].filter((recipient) => recipient === owner).length
+    if (room === 0 && queue.size > 0) return false
     let resolveOutcomes: (outcomes: Promise<Uint8Array>) => void = () => {}
     const outcomes = new Promise<Uint8Array>((resolve) => (resolveOutcomes = resolve))
     const batch: Batch = { states: [], bytes: 0, isSent: false, outcomes }
     const reads: Promise<unknown>[] = []
     for (const key of queue) {
-      if (reads.length === MAX_BATCH_KEYS) break
+      if (reads.length === room) break
       queue.delete(key)
       const shard = this.#outgoing.get(key)
       if (shard === undefined || this.#sending.has(key)) continue
@@ -137,7 +145,7 @@ export class HandoffSender {
         this.enqueue(key)
         continue
       }
-      this.#sending.add(key)
+      this.#sending.set(key, owner)
       const read = withTimeout(host, settings.handoffTimeoutMs, () => state.get(key))
       void this.#move(key, read, owner, batch, state)
       reads.push(read)
@@ -164,16 +172,15 @@ export class HandoffSender {
         const entry = { key, bytes: encode(settings.codec, value, 'state') }
         outcome = await this.#addTo(batch, entry)
         if (outcome === OUTCOMES.pending) [outcome] = await this.#send(owner, [entry])
-        if (outcome === OUTCOMES.installed) counters.keysSent++
+      }
+      if (this.#isClosed) return // the key was reported as unconfirmed, and a reopened ring may be using its state
+      if (outcome === OUTCOMES.installed) {
+        await withTimeout(host, settings.handoffTimeoutMs, () => state.delete(key))
+        if (value !== undefined) counters.keysSent++
       }
     } catch (error) {
       outcome = OUTCOMES.failed
-      warn('ERR_HANDOFF_FAILED', `cannot send the state of key "${key}", and will try again: ${errorMessage(error)}`)
-    }
-    if (outcome === OUTCOMES.installed) {
-      await withTimeout(host, settings.handoffTimeoutMs, () => state.delete(key)).catch((error: unknown) =>
-        warn('ERR_HANDOFF_FAILED', `cannot delete the state of key "${key}", which has moved: ${errorMessage(error)}`),
-      )
+      warn('ERR_HANDOFF_FAILED', `cannot move the state of key "${key}", and will try again: ${errorMessage(error)}`)
     }
     this.#sending.delete(key)
     if (outcome === OUTCOMES.installed) return this.#finish(key)

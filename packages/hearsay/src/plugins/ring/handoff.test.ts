@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import { type Counter, CounterRing, keyOwnedBy, keysOf } from '../../../../../test/support/counter-ring.ts'
 import { Rng } from '../../base/rng.ts'
@@ -263,6 +264,132 @@ describe('ring: handoff', () => {
     await cluster.net.advance(3000)
     expect(await cluster.increment(b, keys)).toEqual(keys.map(() => 2))
     expect(a.counts.size).toBe(0)
+  })
+
+  it('hands keys to a new member that the others hear of only after the old owner has closed the ring', async () => {
+    const cluster = new CounterRing()
+    const { net } = cluster
+    const [a, old] = [await cluster.add('a'), await cluster.add('old')]
+    const keys = keysOf(100).filter((key) => a.ring.owner(key).name === 'old')
+    await cluster.increment(a, keys)
+    net.drop('udp') // no gossip
+    const b = await cluster.start('b', {}, { join: 'old' })
+    net.addLatency(500, [b.node], [a.node])
+    await net.until(() => b.counts.size > 0)
+    await net.settle(old.ring.close())
+    await net.advance(50)
+    expect(a.node.member('b')).toBeUndefined()
+    const requests = Promise.all(keys.map((key) => a.ring.request(key)))
+    await net.advance(50)
+    net.heal()
+    expect(await net.settle(requests)).toEqual(keys.map(() => 2))
+  })
+
+  it('takes over from a member that closed the ring while it could not be reached', async () => {
+    const cluster = new CounterRing()
+    const [a, b] = [await cluster.add('a'), await cluster.add('b')]
+    const key = keyOwnedBy(a, 'b')
+    const heal = cluster.net.drop('tcp')
+    await cluster.net.settle(b.ring.close())
+    await cluster.net.advance(10)
+    cluster.net.resetConnections(b.node)
+    await cluster.net.advance(20_000)
+    heal()
+    await cluster.net.until(() => a.ring.owns(key), 30_000, 100)
+  })
+
+  it('neither serves nor accepts a key that it is still sending', async () => {
+    const cluster = new CounterRing()
+    const { net } = cluster
+    const a = await cluster.add('a', (counts) => ({
+      state: hooks(counts, { delete: (key) => net.sleep(1000).then(() => counts.delete(key)) }),
+    }))
+    const b = await cluster.add('b')
+    const key = keyOwnedBy(a, 'a')
+    await cluster.increment(a, [key])
+    a.ring.setWeight(0)
+    await net.until(() => b.counts.has(key))
+    a.ring.setWeight(1)
+    expect(await cluster.increment(a, [key])).toEqual([2])
+    await net.advance(2000)
+    expect(a.counts.get(key)).toBe(2)
+  })
+
+  it('is not ready while a key that it has regained is still being read', async () => {
+    const cluster = new CounterRing()
+    const { net } = cluster
+    const a = await cluster.add('a', (counts) => ({
+      state: hooks(counts, { get: () => net.sleep(1000) as Promise<undefined> }),
+    }))
+    const key = keyOwnedBy(await cluster.add('b'), 'a')
+    await cluster.increment(a, [key])
+    a.ring.setWeight(0)
+    await net.advance(100)
+    a.ring.setWeight(1)
+    const ownsWhenReady = [once(a.ring, 'ready'), a.ring.ready()].map((ready) => ready.then(() => a.ring.owns(key)))
+    await net.advance(100)
+    expect(a.ring.owns(key)).toBe(false)
+    expect(await net.settle(Promise.all(ownsWhenReady))).toEqual([true, true])
+  })
+
+  it('retries a failed delete, so that no stale copy remains', async () => {
+    const cluster = new CounterRing()
+    let attempts = 0
+    const a = await cluster.add('a', (counts) => ({
+      state: hooks(counts, { delete: (key) => (attempts++ === 0 ? JSON.parse('{') : counts.delete(key)) }),
+    }))
+    const key = keyOwnedBy(await cluster.add('b'), 'a')
+    await cluster.increment(a, [key])
+    a.ring.setWeight(0)
+    expect(await cluster.increment(a, [key])).toEqual([2])
+    expect(holders(cluster, key)).toEqual(['b'])
+  })
+
+  it('leaves the state of an unconfirmed key alone after close() has returned', async () => {
+    const cluster = new CounterRing()
+    const { net } = cluster
+    const a = await cluster.add('a')
+    await cluster.add('b', (counts) => ({
+      state: hooks(counts, { set: (key, count) => net.sleep(200).then(() => counts.set(key, count)) }),
+    }))
+    const key = keyOwnedBy(a, 'a')
+    await cluster.increment(a, [key])
+    expect(await net.settle(a.ring.close({ timeoutMs: 100 }))).toEqual({ unconfirmed: [key] })
+    await net.advance(1000)
+    expect(a.counts.get(key)).toBe(1)
+  })
+
+  it('moves at most 512 keys to one member at a time', async () => {
+    const cluster = new CounterRing()
+    const { net } = cluster
+    let [reads, maxMoving] = [0, 0]
+    const a = await cluster.add('a', (counts) => ({
+      state: hooks(counts, {
+        get(key) {
+          maxMoving = Math.max(maxMoving, ++reads - (1100 - counts.size))
+          return net.sleep(1000).then(() => counts.get(key))
+        },
+      }),
+    }))
+    const b = await cluster.add('b')
+    for (const key of keysOf(1100)) a.counts.set(key, 1)
+    await net.settle(a.ring.close())
+    expect([maxMoving, b.counts.size]).toEqual([512, 1100])
+  })
+
+  it('hands over a key although its old owner has sent as many requests as the new owner admits', async () => {
+    const cluster = new CounterRing()
+    const [a, b] = [await cluster.add('a'), await cluster.add('b')]
+    const key = keyOwnedBy(a, 'a')
+    await cluster.increment(a, [key])
+    const release = await a.ring.acquire(key)
+    a.ring.setWeight(0)
+    await cluster.net.advance(100)
+    const requests = Promise.all(Array.from({ length: 10_000 }, () => a.ring.request(key)))
+    await cluster.net.until(() => b.node.stats().rings[0]?.waiting === 10_000, 4000, 100)
+    release?.()
+    await cluster.net.settle(requests)
+    expect(b.counts.get(key)).toBe(10_001)
   })
 
   it('merges the states of both sides after a partition, or warns that it discarded one', async () => {

@@ -53,7 +53,9 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
         })
       serve(METHODS.request, reply(REPLIES.moved), (open, reader, request) => open.server.handle(reader, request))
       serve(METHODS.handoff, new Uint8Array(0), (open, reader, { from }) => open.receiver.receive(reader, from))
-      serve(METHODS.claim, Uint8Array.of(0), (open, reader) => Uint8Array.of(Number(open.onClaim(reader))))
+      serve(METHODS.claim, Uint8Array.of(0), async (open, reader, request) =>
+        Uint8Array.of(Number(await open.onClaim(reader, request))),
+      )
       handle(DESCRIBE_METHOD, () =>
         encodeStructured(
           [...rings.values()].map((open) => ({ ...open.stats(), claims: open.context.ownership.self.claims })),

@@ -78,7 +78,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
 
   async ready(options: RequestOptions = {}): Promise<void> {
     const limits = checkLimits(options, DEFAULT_TIMEOUT_MS)
-    if (await this.#waiters.wait(() => this.context.ownership.isReady, limits)) return
+    if (await this.#waiters.wait(() => this.#isReady(), limits)) return
     const cause = 'the node has not joined its cluster, or keys are still being handed to it'
     throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}" was not ready within ${limits.timeoutMs} ms: ${cause}`)
   }
@@ -198,14 +198,16 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   }
 
   /** Handles a call of `METHODS.claim`. Returns whether this node accepts the shards. */
-  onClaim(reader: ByteReader): boolean {
+  async onClaim(reader: ByteReader, { signal }: WaitOptions): Promise<boolean> {
     const { ownership, run } = this.context
     const isOffer = reader.byte('the kind of move') === 1
     const length = reader.integer('the number of shards', 1, MAX_CLAIMS)
     const shards = Array.from({ length }, () => reader.integer('a shard', 0, SHARD_COUNT - 1))
     if (isOffer) return this.balancer?.accept(shards) ?? false
     for (const shard of shards) this.balancer?.pin(shard)
-    return run(() => ownership.claim(shards))
+    if (!run(() => ownership.claim(shards))) return false
+    // A member that has not seen this claim could not outrank it in a later move.
+    return (await this.#waiters.wait(() => ownership.isConfirmed, { signal }).catch(() => false)) === true
   }
 
   /** Resumes the work that waits for the ownership to change. */
@@ -213,7 +215,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     const { ownership } = this.context
     this.server.waiters.notify()
     this.#waiters.notify()
-    if (!this.#isReadyDue || !ownership.isReady || this.#scanned !== ownership.placement || this.#isClosed) return
+    if (!this.#isReadyDue || !this.#isReady() || this.#scanned !== ownership.placement || this.#isClosed) return
     this.#isReadyDue = false
     safely(() => this.emit('ready'))
   }
@@ -249,6 +251,10 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     const owners = ownership.placement.candidates.length
     const keysToSend = this.#sender.outgoing.size
     return { name, owners, weight: ownership.self.weight, waiting: server.waiters.size, keysToSend, ...counters }
+  }
+
+  #isReady(): boolean {
+    return this.context.ownership.isReady && !this.#sender.isSendingOwnKey
   }
 
   /** The longer the list of held shards, the less often it is sent. */

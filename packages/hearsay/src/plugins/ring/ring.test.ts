@@ -218,6 +218,16 @@ describe('ring: moving keys', () => {
     expect(a.counts.get(key)).toBe(4)
   })
 
+  it('lets the later of two moves win, although the two members are far apart', async () => {
+    const cluster = new CounterRing()
+    const [a, b, c] = [await cluster.add('a'), await cluster.add('b'), await cluster.add('c')]
+    const key = keyOwnedBy(a, 'b')
+    cluster.net.addLatency(100, [b.node], [c.node])
+    await cluster.net.settle(a.ring.move(key, 'b').then(() => a.ring.move(key, 'c')))
+    await cluster.net.advance(1000)
+    expect(a.ring.owner(key).name).toBe('c')
+  })
+
   it('spreads hot keys by load, leaves them in place, and returns them when they are idle', async () => {
     const cluster = new CounterRing()
     const { net } = cluster

@@ -40,6 +40,8 @@ class RunningRequest implements RequestContext {
 /** The running requests of one caller, by id. */
 interface Caller {
   readonly requests: Map<number, RunningRequest>
+  /** The number of running requests for each method. */
+  readonly methods: Map<string, number>
   bytes: number
 }
 
@@ -96,13 +98,16 @@ export class RpcServer {
     if (this.#isLeaving) return this.#refuse(peer, id, 'ERR_UNAVAILABLE', 'is leaving the cluster')
     const handler = this.#handlers.get(method)
     if (handler === undefined) return this.#refuse(peer, id, 'ERR_NO_HANDLER', `has no handler for "${cut(method)}"`)
-    const caller = this.#callers.get(peer) ?? { requests: new Map<number, RunningRequest>(), bytes: 0 }
-    const bytes = caller.bytes + payload.length + this.#outbox.waitingResponseBytes(peer)
-    if (caller.requests.size >= MAX_RUNNING || bytes > MAX_RUNNING_BYTES)
+    const caller: Caller = this.#callers.get(peer) ?? { requests: new Map(), methods: new Map(), bytes: 0 }
+    const bytes = payload.length + this.#outbox.waitingResponseBytes(peer)
+    const isFull = caller.requests.size >= MAX_RUNNING || caller.bytes + bytes > MAX_RUNNING_BYTES
+    // Each method may run once beyond the limits, because the running requests may be waiting for it.
+    if (bytes > MAX_RUNNING_BYTES || (isFull && caller.methods.has(method)))
       return this.#refuse(peer, id, 'ERR_BUSY', `is running too many requests from ${from}: retry later`)
     if (caller.requests.has(id)) return // only a faulty caller reuses an id
     const running = new RunningRequest(from, method, payload.length)
     caller.requests.set(id, running)
+    caller.methods.set(method, (caller.methods.get(method) ?? 0) + 1)
     caller.bytes += running.bytes
     this.#callers.set(peer, caller)
     this.handled++
@@ -161,6 +166,9 @@ export class RpcServer {
     const running = caller?.requests.get(id)
     if (caller === undefined || running === undefined) return undefined
     caller.requests.delete(id)
+    const others = (caller.methods.get(running.method) ?? 0) - 1
+    if (others > 0) caller.methods.set(running.method, others)
+    else caller.methods.delete(running.method)
     caller.bytes -= running.bytes
     if (caller.requests.size === 0) this.#callers.delete(peer)
     if (this.#callers.size === 0) this.#onIdle?.()

@@ -34,6 +34,8 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
     this.#waiters = new Waiters(context.host)
     const onChange = (): void => {
       if (!ring.owns(name)) this.#abort(new HearsayError('ERR_ABORTED', `this node no longer owns singleton "${name}"`))
+      else if (this.isRunning && ring.members().every(({ movedShards }) => movedShards === 0))
+        ring.move(name, context.node.name).catch(() => {}) // a long pause has dropped the claim
       this.#waiters.notify()
     }
     ring.on('change', onChange).on('ready', onChange)
@@ -102,7 +104,7 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
     safely(() => this.emit('start'))
     void (async () => {
       try {
-        await this.#task({ signal })
+        if (!signal.aborted) await this.#task({ signal })
       } catch (cause) {
         if (!signal.aborted) {
           run.failure = new HearsayError('ERR_ABORTED', `the task of singleton "${this.name}" failed`, { cause })
@@ -113,7 +115,10 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
       this.#waiters.notify()
     })()
     await this.#waiters.wait(() => signal.aborted)
-    await this.#waiters.wait(() => run.isSettled, { timeoutMs: this.#timeoutMs })
+    if (!(await this.#waiters.wait(() => run.isSettled, { timeoutMs: this.#timeoutMs }))) {
+      const message = `the task of singleton "${this.name}" still runs ${this.#timeoutMs} ms after its signal was aborted, and may overlap with the next run`
+      this.#context.warn({ code: 'ERR_HANDOFF_TIMEOUT', message, peer: `singleton ${this.name}` })
+    }
     return run.failure
   }
 

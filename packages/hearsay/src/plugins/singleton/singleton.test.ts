@@ -168,6 +168,33 @@ describe('singleton', () => {
     expect(await net.until(() => b.job.isRunning, 3200)).toBeGreaterThanOrEqual(3000)
   })
 
+  it('warns on its own member about a task that ignores its signal', async () => {
+    const { net, add } = createCluster()
+    const { node, job } = await add('a', { tags: { role: 'cron' }, task: () => new Promise(() => {}) })
+    node.setTags({ role: 'cron' })
+    await net.until(() => job.isRunning)
+    node.setTags({})
+    expect(await net.settle(once(node, 'warning'), 11_000)).toMatchObject([{ code: 'ERR_HANDOFF_TIMEOUT' }])
+  })
+
+  it('stays on a member that was paused while it was alone', async () => {
+    const { net, add, start, running } = createCluster()
+    const first = await start(1)
+    net.block(first.node, 5000)
+    await net.advance(6000)
+    for (let i = 1; i < 8; i++) await add(`n${i}`)
+    await net.advance(5000)
+    expect(running().map(({ node }) => node.name)).toEqual(['n0'])
+  })
+
+  it('does not start the task if a listener of "start" closes the singleton', async () => {
+    const { net, log, add } = createCluster()
+    const { job } = await add('a')
+    job.on('start', () => void job.close())
+    await net.advance(1000)
+    expect(log).toEqual([])
+  })
+
   it('aborts the task when the node closes', async () => {
     const { log, start } = createCluster()
     const { node, job } = await start(1)

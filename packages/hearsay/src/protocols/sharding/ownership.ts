@@ -19,6 +19,8 @@ const MAX_POLL_MS = 1000
 const REORDER_MS = 1000
 const MAX_GENERATION = 0xffff_ffff
 const MAX_GONE_INSTANCES = 1024
+/** The number of changes of peers that a node remembers while it waits for confirmations. */
+const MAX_HISTORY = 1024
 
 /** The other live members that speak the ring protocol. */
 export interface RingPeers extends Peers {
@@ -48,7 +50,7 @@ class Peer {
   /** The versions that the peer knows, and this node does not know yet. */
   missing: readonly MemberVersion[] = []
   /** The shards that the peer has yet to hand over. */
-  held = new Set<number>()
+  held: ReadonlySet<number> = new Set()
   /** When this node stops waiting for the peer. Infinite while it does not wait. */
   deadline = Number.POSITIVE_INFINITY
   hasTimedOut = false
@@ -65,38 +67,49 @@ class Peer {
   }
 }
 
+/** Decides whether a shard has been this node's ever since all peers last confirmed. */
+interface History {
+  /** Every rank that this node and its peers have had since then. */
+  readonly own: Candidate[]
+  readonly rivals: Candidate[]
+  /** The shards that had not arrived then. Their holders may pass them to a member that this node does not know. */
+  readonly held: readonly ReadonlySet<number>[]
+}
+
 /**
  * Decides which shards of one ring this node may serve. Being the owner is not enough: a shard that the node has gained
  * is served only when every peer has confirmed that it has neither work nor state left for it. See README.md.
  */
 export class Ownership {
+  readonly ring: string
   readonly #context: RingContext
-  readonly #ring: string
   readonly #timerKey: number
   readonly #timeoutMs: number
   readonly #peers = new Map<PeerId, Peer>()
   readonly #byInstance = new Map<number, Peer>()
   readonly #gone = new BoundedMap<number, true>(MAX_GONE_INSTANCES)
+  /** The members that were still missing when the peer that listed them left the ring. They may have its keys. */
+  readonly #successors = new Map<PeerId, { missing: readonly MemberVersion[]; readonly deadline: number }>()
   #self: Candidate
   #version: number
   #placement: Placement | undefined
+  #isOpen = true
   #hasJoined = false
   #isConfirmed = false
   /** The peers that hold shards of this node. */
   #holders: readonly Peer[] = []
-  /** Every rank that this node and its peers have had since all peers last confirmed. */
-  #history: { readonly own: Candidate[]; readonly rivals: Candidate[] }
+  /** Undefined if no shard may be served without new confirmations. */
+  #history: History | undefined
   #timer: TimerId = 0
   #timerAt = Number.POSITIVE_INFINITY
 
   constructor(context: RingContext, ring: string, timerKey: number, weight: number, timeoutMs: number) {
     this.#context = context
-    this.#ring = ring
+    this.ring = ring
     this.#timerKey = timerKey
     this.#timeoutMs = timeoutMs
     this.#self = candidate(context.self, weight, context.peers.locationOf(context.env.self).zone)
     this.#version = context.nextVersion()
-    this.#history = { own: [{ ...this.#self, weight: 0 }], rivals: [] }
     for (const peer of context.peers.neighbors) this.#add(peer)
     this.#review()
   }
@@ -108,6 +121,16 @@ export class Ownership {
   /** The current assignment of shards. It is a new object whenever owners may have changed. */
   get placement(): Placement {
     return (this.#placement ??= new Placement([this.#self, ...this.#rivals()]))
+  }
+
+  /** Whether the node knows all members, and they know its weight and claims. */
+  get isConfirmed(): boolean {
+    return this.#isConfirmed
+  }
+
+  /** Whether the ring is closed, and has nothing more to send. */
+  get isFinished(): boolean {
+    return !this.#isOpen && this.#nextEventAt() === Number.POSITIVE_INFINITY
   }
 
   /** Whether the node knows all members, and serves every shard that it owns. */
@@ -123,8 +146,10 @@ export class Ownership {
   /** Returns whether this node may serve a shard now. */
   serves(shard: number): boolean {
     if (!this.isOwner(shard) || this.#holders.some(({ held }) => held.has(shard))) return false
+    if (this.#isConfirmed) return true
+    if (this.#history === undefined || this.#history.held.some((held) => held.has(shard))) return false
     const { own, rivals } = this.#history
-    return this.#isConfirmed || own.every((self) => self.weight > 0 && rivals.every((r) => outranks(self, r, shard)))
+    return own.every((self) => self.weight > 0 && rivals.every((r) => outranks(self, r, shard)))
   }
 
   /** Reports that the node is in its cluster. Until then, it cannot know who else owns shards. */
@@ -159,7 +184,8 @@ export class Ownership {
 
   /** Starts again as a new member would, because peers may have declared this node failed and taken its shards. */
   reset(): void {
-    this.#history.own.push({ ...this.#self, weight: 0 })
+    this.#history = undefined
+    for (const peer of this.#peers.values()) if (peer.candidate === undefined) peer.version = 0 // it may be open by now
     this.#announce({ ...this.#self, claims: new Map() })
   }
 
@@ -192,8 +218,8 @@ export class Ownership {
       peer.isReplyDue = false
       peer.sentHeld = heldForPeer.length
       this.#send(peer, {
-        ...closedStatus(this.#ring, this.#version, peer.version),
-        isOpen: true,
+        ...closedStatus(this.ring, this.#version, peer.version),
+        isOpen: this.#isOpen,
         weight: this.#self.weight,
         claims: [...this.#self.claims].map(([shard, generation]) => ({ shard, generation })),
         held: heldForPeer,
@@ -204,12 +230,11 @@ export class Ownership {
     this.#scheduleNext()
   }
 
-  /** Tells the peers that this node has left the ring. */
+  /** Tells the peers that this node has left the ring. It needs input until it {@link isFinished}, but no `flush`. */
   close(): void {
-    this.#context.env.clearTimer(this.#timer)
-    const version = this.#context.nextVersion()
-    for (const peer of this.#peers.values())
-      if (peer.candidate !== undefined) this.#send(peer, closedStatus(this.#ring, version, peer.version))
+    this.#isOpen = false
+    this.#announce({ ...this.#self, weight: 0, claims: new Map() })
+    this.flush([]) // the node may be closing
   }
 
   onMemberJoined(id: PeerId): void {
@@ -221,6 +246,7 @@ export class Ownership {
     const peer = this.#peers.get(id)
     if (peer === undefined) return
     this.#setCandidate(peer, undefined)
+    this.#awaitSuccessors(peer, [])
     this.#peers.delete(id)
     this.#byInstance.delete(peer.instance)
     this.#gone.set(peer.instance, true)
@@ -237,7 +263,8 @@ export class Ownership {
     if (isNew || held.size < peer.held.size) peer.deadline = Number.POSITIVE_INFINITY // progress restarts the timeout
     peer.isReplyDue ||= status.wantsReply || (isNew && (status.isOpen || peer.candidate !== undefined))
     peer.seen = status.seen
-    peer.missing = status.members
+    if (status.isOpen) peer.missing = status.members
+    else this.#awaitSuccessors(peer, status.members)
     peer.held = held
     peer.hasTimedOut = false
     if (isNew) {
@@ -253,14 +280,27 @@ export class Ownership {
     const { env } = this.#context
     this.#timerAt = Number.POSITIVE_INFINITY
     const late = [...this.#peers.values()].filter(({ deadline }) => deadline <= env.now())
+    const lateSuccessors = [...this.#successors].filter(([, { deadline }]) => deadline <= env.now())
+    for (const [peer] of lateSuccessors) {
+      env.emit({ type: 'timeout', ring: this.ring, peer, shards: 0 })
+      this.#successors.delete(peer)
+    }
     for (const peer of late) {
       const shards = [...peer.held].filter((shard) => this.isOwner(shard)).length
-      env.emit({ type: 'timeout', ring: this.#ring, peer: peer.id, shards })
-      peer.held.clear()
+      env.emit({ type: 'timeout', ring: this.ring, peer: peer.id, shards })
+      peer.held = new Set()
       peer.hasTimedOut = true
     }
-    if (late.length > 0) this.#review()
-    env.emit({ type: 'flush-due', ring: this.#ring })
+    if (late.length + lateSuccessors.length > 0) this.#review()
+    if (this.#isOpen) env.emit({ type: 'flush-due', ring: this.ring })
+    else this.flush([])
+  }
+
+  #awaitSuccessors(peer: Peer, listed: readonly MemberVersion[]): void {
+    const missing = [...peer.missing, ...listed].filter((member) => !this.#knows(member))
+    const deadline = this.#context.env.now() + this.#timeoutMs
+    peer.missing = []
+    if (missing.length > 0 && !peer.hasTimedOut) this.#successors.set(peer.id, { missing, deadline })
   }
 
   #add(id: PeerId): void {
@@ -277,14 +317,15 @@ export class Ownership {
 
   #setCandidate(peer: Peer, next: Candidate | undefined): void {
     if ((peer.candidate?.weight ?? 0) > 0 || (next?.weight ?? 0) > 0) this.#onPlacementChange()
-    if (next !== undefined && next.weight > 0) this.#history.rivals.push(next)
+    if (next !== undefined && next.weight > 0) this.#history?.rivals.push(next)
+    if ((this.#history?.rivals.length ?? 0) > this.#peers.size + MAX_HISTORY) this.#history = undefined
     peer.candidate = next
   }
 
   #announce(self: Candidate): void {
     this.#self = self
     this.#version = this.#context.nextVersion()
-    this.#history.own.push(self)
+    this.#history?.own.push(self)
     this.#onPlacementChange()
     for (const peer of this.#peers.values()) Object.assign(peer, { pollAt: 0, pollMs: MIN_POLL_MS, hasTimedOut: false })
     this.#review()
@@ -303,7 +344,11 @@ export class Ownership {
   #review(): void {
     const { env } = this.#context
     const holders: Peer[] = []
-    this.#isConfirmed = this.#hasJoined
+    for (const [id, successors] of this.#successors) {
+      successors.missing = successors.missing.filter((member) => !this.#knows(member))
+      if (successors.missing.length === 0) this.#successors.delete(id)
+    }
+    this.#isConfirmed = this.#hasJoined && this.#successors.size === 0
     for (const peer of this.#peers.values()) {
       if (peer.missing.length > 0) peer.missing = peer.missing.filter((member) => !this.#knows(member))
       const hasConfirmed =
@@ -317,9 +362,10 @@ export class Ownership {
       else peer.pollAt = Math.min(peer.pollAt, env.now() + peer.pollMs)
     }
     this.#holders = holders
-    if (this.#isConfirmed) this.#history = { own: [this.#self], rivals: this.#rivals() }
+    if (this.#isConfirmed)
+      this.#history = { own: [this.#self], rivals: this.#rivals(), held: holders.map(({ held }) => held) }
     this.#scheduleNext()
-    env.emit({ type: 'progress', ring: this.#ring })
+    env.emit({ type: 'progress', ring: this.ring })
   }
 
   #knows({ instance, version }: MemberVersion): boolean {
@@ -333,9 +379,14 @@ export class Ownership {
   }
 
   #scheduleNext(): void {
+    this.scheduleFlush(this.#nextEventAt() - this.#context.env.now())
+  }
+
+  #nextEventAt(): number {
     let at = Number.POSITIVE_INFINITY
     for (const peer of this.#peers.values()) at = Math.min(at, peer.isReplyDue ? 0 : peer.pollAt, peer.deadline)
-    this.scheduleFlush(at - this.#context.env.now())
+    for (const { deadline } of this.#successors.values()) at = Math.min(at, deadline)
+    return at
   }
 
   #send(peer: Peer, status: RingStatus): void {

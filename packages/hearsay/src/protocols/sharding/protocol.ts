@@ -51,8 +51,7 @@ export interface RingLoad {
 export type RingMessage = RingStatus | RingLoad
 
 /** The events of the ring layer. */
-export type RingEvent = { readonly ring: string } & /** The set of shards that this node serves may have changed. */
-(
+export type RingEvent = { readonly ring: string } /** The set of shards that this node serves may have changed. */ & (
   | { readonly type: 'progress' }
   /** The ring has messages to send: call its `flush`. */
   | { readonly type: 'flush-due' }

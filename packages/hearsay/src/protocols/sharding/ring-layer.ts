@@ -5,7 +5,7 @@ import type { MemberGoneEvent, MemberJoinedEvent } from '../../core/ports.ts'
 import { closedStatus, Ownership, type RingContext, type RingPeers } from './ownership.ts'
 import { RING_TAGS, type RingEvent, type RingMessage } from './protocol.ts'
 
-/** Runs the {@link Ownership} of each open ring, and answers for the rings that are not open. */
+/** Runs the {@link Ownership} of each ring until its peers know that it has closed, and answers for all other rings. */
 export class RingLayer implements Layer<RingMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone', 'lag']
   readonly #context: RingContext
@@ -23,6 +23,7 @@ export class RingLayer implements Layer<RingMessage> {
 
   /** @param timeoutMs - How long to wait for a peer that makes no progress. */
   open(name: string, weight: number, timeoutMs: number): Ownership {
+    this.#forget(name)
     const ownership = new Ownership(this.#context, name, ++this.#lastTimerKey, weight, timeoutMs)
     this.#byName.set(name, ownership)
     this.#byTimerKey.set(this.#lastTimerKey, ownership)
@@ -30,10 +31,7 @@ export class RingLayer implements Layer<RingMessage> {
   }
 
   close(name: string): void {
-    const ownership = this.#byName.get(name)
-    ownership?.close()
-    this.#byName.delete(name)
-    for (const [key, other] of this.#byTimerKey) if (other === ownership) this.#byTimerKey.delete(key)
+    this.#byName.get(name)?.close()
   }
 
   /** Reports this node's load in a ring to a member. */
@@ -52,11 +50,14 @@ export class RingLayer implements Layer<RingMessage> {
       const { load } = message
       if (load >= 0 && Number.isFinite(load)) env.emit({ type: 'load', ring, member: peers.nameOf(from) ?? '', load })
     } else if (ownership !== undefined) ownership.onStatus(from, message)
-    else if (message.isOpen) env.send(from, closedStatus(ring, this.#version, message.version), 'connection')
+    else if (message.isOpen || message.wantsReply)
+      env.send(from, closedStatus(ring, this.#version, message.version), 'connection')
   }
 
   onTimer(_kind: number, key: number): void {
-    this.#byTimerKey.get(key)?.onTimer()
+    const ownership = this.#byTimerKey.get(key)
+    ownership?.onTimer()
+    if (ownership?.isFinished === true) this.#forget(ownership.ring)
   }
 
   onEvent(event: MemberJoinedEvent | MemberGoneEvent | LagEvent): void {
@@ -65,5 +66,10 @@ export class RingLayer implements Layer<RingMessage> {
       else if (event.type === 'member-gone') ownership.onMemberGone(event.member.peer)
       else if (event.ms >= this.#maxPauseMs) ownership.reset()
     }
+  }
+
+  #forget(name: string): void {
+    this.#byName.delete(name)
+    for (const [key, { ring }] of this.#byTimerKey) if (ring === name) this.#byTimerKey.delete(key)
   }
 }
