@@ -237,6 +237,15 @@ describe('the staleness bound', () => {
     await net.until(() => caches[1].get('k') === undefined, 120_000)
   })
 
+  it('does not join another cluster that has taken the address of a failed member', async () => {
+    const { net, nodes } = await cluster(3)
+    net.cutPower(nodes[0])
+    await net.advance(30_000)
+    await net.replace(nodes[0], { name: 'foreign', join: [], keepAddress: true })
+    await net.advance(30_000)
+    expect(nodes[1].member('foreign')).toBeUndefined()
+  })
+
   it('clears both clusters when they merge', async () => {
     const { net, nodes, caches, fill, holders } = await cluster(2)
     const others = await net.createCluster(2, { plugins: [cache()] })

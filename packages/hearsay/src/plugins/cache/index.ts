@@ -1,4 +1,5 @@
 import { badOption } from '../../base/errors.ts'
+import type { RuntimeEvent } from '../../core/event.ts'
 import { checkOptionTypes } from '../../node/option-types.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { INVALIDATION_PROTOCOL, Invalidations } from '../../protocols/dissemination/invalidation/index.ts'
@@ -57,14 +58,16 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
       })
       mounted.on('member-joined', () => isolated.clear())
       mounted.on('overloaded', () => context.countDrop('ERR_OVERLOADED'))
-      mounted.on('probe', ({ peer }) => context.run(() => membership.swim.layer.join(peer)))
+      mounted.on('probe', ({ peer }) => context.run(() => membership.swim.layer.pull(peer, () => false)))
       mounted.on('expired', ({ name }) => {
         const message = `the caches have stopped waiting for ${name}: if it is still running, they miss its invalidations until it returns`
         context.warn({ code: 'ERR_MEMBER_LOST', message, peer: name })
       })
-      membership.swim.on('join-failed', ({ peer, refused }) => {
-        if (refused) context.run(() => layer.onRefused(peer))
-      })
+      // Only a layer without a protocol learns why a stream of the membership layer has failed.
+      const onEvent = (event: RuntimeEvent): void => {
+        if (event.type === 'undeliverable' && event.refused) layer.onRefused(event.to)
+      }
+      context.mountLocal(() => ({ start() {}, onMessage() {}, onTimer() {}, onEvent }))
       context.onEvent((event) => {
         if (event.type === 'leave' || event.type === 'reap') context.run(() => layer.onRemoved(event.member.name))
       })

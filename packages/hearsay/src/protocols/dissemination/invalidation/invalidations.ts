@@ -26,6 +26,8 @@ const MAX_EARLY_BATCHES = 256
 const REPORT_MS = { min: 1000, perMember: 4 }
 /** The coordinator probes one failed member at a time. */
 const PROBE_INTERVAL_MS = 2000
+/** Longer than a node takes to leave after its final batch. */
+const MAX_LEAVE_MS = 30_000
 
 /** Broadcasts invalidations, and tracks the time before which this node has missed none. */
 export class Invalidations implements Layer<InvalidationMessage> {
@@ -44,6 +46,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   /** The batches from before this node was established, and the members that have not been sent them. */
   #early: { readonly batch: Batch; readonly since: number }[] = []
   readonly #newcomers = new Set<PeerId>()
+  /** The members that have sent their final batch but are not gone yet, with the time of that. */
+  readonly #leaving = new Map<ViewMember, number>()
   #probedAt = Number.NEGATIVE_INFINITY
   #hasLeft = false
   #isComplete = false
@@ -127,6 +131,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     else if (kind === TIMERS.detour) this.watermark.onDetourTimer(key)
     else if (!this.#hasLeft) {
       if (this.#failed.size > 0) this.#checkFailed()
+      this.#checkLeaving()
       this.watermark.report()
       if (this.watermark.isEstablished && this.#newcomers.size === 0) this.#early = []
       this.#env.setTimer(Math.max(REPORT_MS.min, REPORT_MS.perMember * this.#view.members.size), TIMERS.report, 0)
@@ -173,6 +178,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     if (member === undefined) return
     if (stopped !== undefined) return void (member.isStopped = true)
     this.#remove(member)
+    this.#leaving.set(member, this.#env.now())
     const { epoch, isEstablished } = this.watermark
     if (!isEstablished) this.#env.emit({ type: 'gap', isFirst: true })
     else if (finalEpoch !== 0 && finalEpoch !== epoch) this.watermark.declareGap()
@@ -215,6 +221,18 @@ export class Invalidations implements Layer<InvalidationMessage> {
     const before = this.#failed.size
     for (const member of this.#failed) if (matches(member)) this.#failed.delete(member)
     if (this.#failed.size < before) this.watermark.declareGap()
+  }
+
+  /** Takes back a member that has stayed after its final batch, which was therefore not its own. */
+  #checkLeaving(): void {
+    for (const [member, since] of this.#leaving) {
+      if (this.#env.now() - since < MAX_LEAVE_MS) return
+      this.#leaving.delete(member)
+      const { peer, name, instance } = member
+      if (this.#node.peers.instanceOf(peer) !== instance || this.#view.members.has(peer)) continue
+      this.#view.add(peer, name, instance)
+      this.watermark.declareGap()
+    }
   }
 
   #checkFailed(): void {
