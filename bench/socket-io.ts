@@ -4,21 +4,24 @@ import { waitUntil } from '../test/support/wait-until.ts'
 import { summarize } from './support/statistics.ts'
 
 /**
- * `npm run bench -- socket-io [--rounds N] [--rate EVENTS_PER_SECOND]…`: compares the socket.io adapter with
- * `@socket.io/redis-adapter`. Three server processes each have one WebSocket client, so that the adapter's share of the
+ * `npm run bench -- socket-io [--rounds N] [--clients N] [--rate PER_SECOND]…`: compares the socket.io adapter with
+ * `@socket.io/redis-adapter`. Three server processes each have one WebSocket client by default, so that the adapter's share of the
  * cost is as large as possible, and each broadcasts a third of the events. The contestants take turns, and each ratio is
  * the median of the ratios within a round.
  */
 const SECONDS = 2
-/** The events that each contestant handles before the measurements, so that its code is optimized. */
-const WARM_UP = { perSecond: 3000, rounds: 4 }
+/** The load before the measurements. It is low enough that events travel alone, so that their path is optimized too. */
+const WARM_UP = { perSecond: 450, rounds: 25 }
 
-const { values } = parseArgs({
-  options: { rounds: { type: 'string', default: '7' }, rate: { type: 'string', multiple: true, default: ['150', '6000'] } },
-})
-const [rounds = 0, ...rates] = [values.rounds, ...values.rate].map(Number)
-if (![rounds, ...rates].every((value) => Number.isInteger(value) && value > 0))
-  throw new Error('--rounds and --rate must be positive integers')
+const options = {
+  rounds: { type: 'string', default: '7' },
+  clients: { type: 'string', default: '1' },
+  rate: { type: 'string', multiple: true },
+} as const
+const { values } = parseArgs({ options })
+const [rounds = 0, clients = 0, ...rates] = [values.rounds, values.clients, ...(values.rate ?? [150, 3000])].map(Number)
+if (![rounds, clients, ...rates].every((value) => Number.isInteger(value) && value > 0))
+  throw new Error('--rounds, --clients and --rate must be positive integers')
 
 interface Result {
   /** Per broadcast, in microseconds, for the servers and Redis together. */
@@ -30,7 +33,7 @@ interface Result {
 const deployments = await Promise.all((['redis', 'hearsay', 'hearsay-unencrypted'] as const).map(Deployment.start))
 try {
   const runs = await Promise.all(deployments.map(prepare))
-  for (const run of runs) for (let i = 0; i < WARM_UP.rounds; i++) await run(WARM_UP.perSecond)
+  for (let i = 0; i < WARM_UP.rounds; i++) await Promise.all(runs.map((run) => run(WARM_UP.perSecond / clients)))
   for (const rate of rates) {
     const results = runs.map((): Result[] => [])
     for (let round = 0; round < rounds; round++) for (const [i, run] of runs.entries()) results[i]?.push(await run(rate))
@@ -44,7 +47,7 @@ try {
 /** Connects the clients, and returns a function that measures one round. */
 async function prepare(deployment: Deployment): Promise<(perSecond: number) => Promise<Result>> {
   const latencies: number[] = []
-  for (const name of SERVERS) {
+  for (const name of SERVERS.flatMap((server) => Array.from({ length: clients }, () => server))) {
     const client = await deployment.connect(name, name)
     client.on('tick', ({ from, at }) => from === name || latencies.push((Number(process.hrtime.bigint()) - at) / 1e6))
   }
@@ -53,7 +56,7 @@ async function prepare(deployment: Deployment): Promise<(perSecond: number) => P
     const events = each * SERVERS.length
     const before = await deployment.cpu()
     await Promise.all(SERVERS.map((name) => deployment.call(name, 'load', name, each, perSecond / SERVERS.length)))
-    await waitUntil('every event has arrived', () => latencies.length === events * (SERVERS.length - 1))
+    await waitUntil('every event has arrived', () => latencies.length === events * clients * (SERVERS.length - 1))
     return { cpu: ((await deployment.cpu()) - before) / events, latency: summarize(latencies.splice(0)).median }
   }
 }

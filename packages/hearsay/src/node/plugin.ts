@@ -186,6 +186,8 @@ export interface MountedProtocol<L, E extends LayerEvent>
    * has handled a message again. Meanwhile, messages that do not fit in that peer's queue are reported as `undeliverable`.
    */
   drained(options?: DrainOptions): Promise<void>
+  /** Writes queued messages to their connections now. Otherwise, those of one turn of the event loop share a write. */
+  flush(): void
 }
 
 /** The other live members that speak a compatible version of a protocol. */

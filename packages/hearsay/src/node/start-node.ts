@@ -459,6 +459,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     return Object.assign(mounted, {
       peers,
       drained: (drain?: DrainOptions) => this.#transport.drained(protocol, drain),
+      flush: () => this.#layers.run(() => this.#transport.flush()),
     })
   }
 

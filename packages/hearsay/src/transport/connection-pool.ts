@@ -153,6 +153,11 @@ export class ConnectionPool implements SessionPool {
     else this.context.host.defer(flush)
   }
 
+  /** Flushes the sessions that are due now, instead of after the callback or in the next turn. */
+  flush(): void {
+    for (const due of [...this.#flushAfterCallback.splice(0), ...this.#flushNextTurn.splice(0)]) due.flush()
+  }
+
   /** Counts the envelopes among dropped messages. With a failure, all messages are reported as undeliverable. */
   onUnsent(to: PeerId, messages: readonly Message[], code: string, failure: Failure | undefined): void {
     const { directory, unsent, host } = this.context

@@ -178,6 +178,11 @@ export class NodeTransport {
     return this.#pool.backpressure.drained(protocol.id, options)
   }
 
+  /** Writes the messages that are waiting to share a write with later ones. */
+  flush(): void {
+    this.#pool.flush()
+  }
+
   /**
    * Closes the connection to an instance that has failed, left or been replaced, and drops its unsent messages. What a
    * member sent before it left is still read and delivered.

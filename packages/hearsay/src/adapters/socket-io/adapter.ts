@@ -34,6 +34,7 @@ export class HearsayAdapter extends Adapter implements Receiver {
     if (options.flags?.local === true) return super.broadcast(packet, options)
     const frames = this.#codec.toFrames(packet)
     this.#channel.publish(this.#command('broadcast', options), frames)
+    this.#channel.flush()
     super.broadcast(new EncodedEvent(frames, () => packet.data), options)
   }
 

@@ -19,6 +19,7 @@ import { type AdapterNode, Servers } from './servers.ts'
 const MAX_RESPONSE_MS = 3_600_000
 /** The limit on open responses. Further calls are reported as gaps, and time out. */
 const MAX_RESPONSES = 100_000
+const FLUSH_INTERVAL_MS = 5
 
 /** A namespace of this server. */
 export interface Receiver {
@@ -59,6 +60,7 @@ export class Channel {
   #stop: (() => void) | undefined
   #hasJoined = false
   #lastId = 0
+  #flushedAt = -Infinity
 
   constructor(node: AdapterNode, key: string, reporter: Reporter) {
     this.reporter = reporter
@@ -87,6 +89,14 @@ export class Channel {
   /** @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_NOT_PLAIN` */
   publish(header: TopicHeader, frames?: readonly Frame[]): void {
     this.#publisher.publish(encodeMessage(header, frames)).catch((error: Error) => this.report(error))
+  }
+
+  /** Sends what was published before the caller writes to its own clients, which can take long. A burst stays batched. */
+  flush(): void {
+    const now = performance.now()
+    if (now - this.#flushedAt < FLUSH_INTERVAL_MS) return
+    this.#flushedAt = now
+    this.#publisher.flush()
   }
 
   report(error: Error): void {

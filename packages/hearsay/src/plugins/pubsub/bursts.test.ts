@@ -21,6 +21,23 @@ describe('messages that are published in one callback', () => {
     expect([texts.join(''), publisher.stats().messagesSent.connection?.['topics_data']]).toEqual(['abc', 1])
   })
 
+  it('are written before the callback returns by flush(), and stay in order', async () => {
+    const { net, publisher, topic, texts } = await setUp()
+    void topic.publish('a')
+    await net.advance(1000)
+    for (const text of 'bc') {
+      const before = publisher.stats().bytesSent
+      void topic.publish(text)
+      topic.flush()
+      expect(publisher.stats().bytesSent).toBeGreaterThan(before)
+    }
+    void topic.publish('d')
+    await net.advance(100)
+    expect(texts.join('')).toBe('abcd')
+    await net.settle(publisher.close())
+    topic.flush()
+  })
+
   it('keep their text, whatever its length and characters', async () => {
     const { net, topic, texts } = await setUp()
     const sent = [0, 1, 2730, 2731, 20_000].flatMap((length) => ['x', '€', '😀'].map((text) => text.repeat(length)))

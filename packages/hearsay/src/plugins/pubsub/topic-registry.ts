@@ -148,6 +148,12 @@ export class TopicRegistry implements TopicHost {
     return mustPace ? this.#pace(published, topic, mustDrain, signal) : published
   }
 
+  flush(): void {
+    if (this.isClosed) return
+    this.#context.run(() => this.#layer.publisher.flush())
+    this.#mounted.flush()
+  }
+
   async ready(isSubscribed: boolean, { minPeers = 0, signal }: ReadyOptions): Promise<void> {
     const { publisher, subscriber } = this.#layer
     await this.#until(() => this.#state.isReady && this.#mounted.peers.neighbors.length >= minPeers, signal)
@@ -188,7 +194,8 @@ export class TopicRegistry implements TopicHost {
     const { publisher } = this.#layer
     this.#turn.count()
     return this.#context.run(() => {
-      const { id, sequence } = publisher.publish(topic, payload, mode, this.#dispatchers.has(topic))
+      const isWanted = this.#dispatchers.get(topic)?.subscriptions.some(({ includesOwn }) => includesOwn) === true
+      const { id, sequence } = publisher.publish(topic, payload, mode, isWanted)
       return { id: messageIdPrefix(id) + sequence, sequence, sentTo: publisher.subscriberCount(topic) }
     })
   }

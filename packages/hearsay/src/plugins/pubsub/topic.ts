@@ -26,6 +26,7 @@ export type RawMessage = Omit<TopicMessage, 'text' | 'value'>
 export interface Subscription {
   readonly name: string
   readonly order: OrderName
+  readonly includesOwn: boolean
   /** Returns the number of messages buffered in its iterators. */
   waiting(): number
   /** Returns whether a batch is for this handle, given a time that is no earlier than its publication. */
@@ -48,6 +49,7 @@ export interface TopicHost {
     mode: PublishMode,
     signal?: AbortSignal,
   ): Promise<PublishResult> | PublishResult
+  flush(): void
   ready(isSubscribed: boolean, options: ReadyOptions): Promise<void>
   subscribe(subscription: Subscription): void
   unsubscribe(subscription: Subscription): void
@@ -162,6 +164,18 @@ export class Topic<T = Uint8Array>
   }
 
   /**
+   * Sends the messages that this node has published so far, instead of when the current callback returns. Call it before
+   * slow synchronous work. Each call costs a write per subscriber, so do not call it for each message of a burst.
+   *
+   * @example
+   * void topic.publish('order 42')
+   * topic.flush()
+   */
+  flush(): void {
+    this.#host.flush()
+  }
+
+  /**
    * Resolves once the node is ready and has exchanged subscriptions: the publishers know of this handle if it has
    * subscribed, and otherwise this node knows the subscribers. Members that do not respond are waited for two seconds.
    *
@@ -237,6 +251,7 @@ export class Topic<T = Uint8Array>
     const subscription: Subscription = {
       name: this.name,
       order: this.#options.order ?? 'sender',
+      includesOwn: this.#options.includeOwn !== false,
       waiting: () => this.waiting,
       // the node may be recovering older messages for another handle; once a stream has started, it has no holes
       accepts: (stream, at) => started.has(stream) || (at >= since && Boolean(started.add(stream))),
