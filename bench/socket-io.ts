@@ -36,7 +36,8 @@ try {
   for (let i = 0; i < WARM_UP.rounds; i++) await Promise.all(runs.map((run) => run(WARM_UP.perSecond / clients)))
   for (const rate of rates) {
     const results = runs.map((): Result[] => [])
-    for (let round = 0; round < rounds; round++) for (const [i, run] of runs.entries()) results[i]?.push(await run(rate))
+    for (let round = 0; round < rounds; round++)
+      for (const [i, run] of runs.entries()) results[i]?.push(await run(rate))
     print(`${rate} broadcasts/s, CPU per broadcast in µs`, results, 'cpu')
     print(`${rate} broadcasts/s, median latency in ms`, results, 'latency')
   }

@@ -11,9 +11,12 @@ async function start(user: string, join?: string) {
   const script = builtScript('examples/socket-io-chat/server.js')
   const server = tracked(spawn(process.execPath, [script], { env, stdio: ['ignore', 'pipe', 'inherit'] }))
   onTestFinished(() => void server.kill('SIGKILL'))
-  const [, port, address] = /port (\d+), cluster address (\S+)/.exec(String(await once(server.stdout!, 'data'))) ?? []
+  const line = await Promise.race([once(server.stdout, 'data'), once(server, 'exit')])
+  const [, port, address] = /port (\d+), cluster address (\S+)/.exec(String(line)) ?? []
+  expect(address).toBeDefined()
   const client = io(`http://127.0.0.1:${port}`, { auth: { user, room: 'lobby' }, reconnection: false })
-  const next = (event: string): Promise<unknown[]> => new Promise((resolve) => client.once(event, (...args) => resolve(args)))
+  const next = (event: string): Promise<unknown[]> =>
+    new Promise((resolve) => client.once(event, (...args) => resolve(args)))
   await next('connect')
   return { server, address, client, next }
 }

@@ -21,7 +21,8 @@ export class Deployment implements AsyncDisposable {
   private constructor(backend: Backend, redis: PeerServer | undefined) {
     this.backend = backend
     this.#redis = redis
-    for (const name of SERVERS) this.#processes.set(name, new ForkedProcess(builtScript('test/socket-io/server-process.js')))
+    for (const name of SERVERS)
+      this.#processes.set(name, new ForkedProcess(builtScript('test/socket-io/server-process.js')))
   }
 
   static async start(backend: Backend): Promise<Deployment> {

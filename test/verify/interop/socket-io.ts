@@ -10,7 +10,8 @@ const PLANS = { small: { rounds: 1, rooms: 20 }, full: { rounds: 5, rooms: 2000 
 /** Runs one scenario with both adapters, on three server processes with real clients. */
 export const check: Check = {
   name: 'socket-io',
-  title: 'socket.io gives the same results with the hearsay adapter as with the Redis adapter, also when a server is killed',
+  title:
+    'socket.io gives the same results with the hearsay adapter as with the Redis adapter, also when a server is killed',
   async run(size, report) {
     if (findPeer('redis-server') === undefined) return report.skip(missingPeer('redis-server'))
     const { rounds, rooms } = PLANS[size]
@@ -33,7 +34,8 @@ export const check: Check = {
       }
     }
     report.figure('steps compared with Redis', Object.keys(redis.common).length)
-    for (const [step, result] of Object.entries(redis.beyondRedis)) report.note(`Redis, ${step}: ${JSON.stringify(result)}`)
+    for (const [step, result] of Object.entries(redis.beyondRedis))
+      report.note(`Redis, ${step}: ${JSON.stringify(result)}`)
   },
 }
 

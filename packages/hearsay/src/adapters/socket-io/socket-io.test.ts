@@ -92,6 +92,16 @@ describe('events', () => {
     expect(outgoing).toEqual(b.client.events)
   })
 
+  it('leave for the other servers before the local clients are served', async () => {
+    const { net, a } = await start()
+    await net.advance(1000)
+    const before = a.node.stats().bytesSent
+    let sent = 0
+    a.io.sockets.sockets.get(a.client.id)?.onAnyOutgoing(() => (sent = a.node.stats().bytesSent - before))
+    a.io.emit('event', 'x'.repeat(1000))
+    expect(sent).toBeGreaterThan(2000)
+  })
+
   it('are encoded by a custom parser', async () => {
     class Encoder {
       encode = (packet: object): Buffer[] => [serialize({ ...packet })]
