@@ -30,7 +30,9 @@ interface Result {
   readonly latency: number
 }
 
-const deployments = await Promise.all((['redis', 'hearsay', 'hearsay-unencrypted'] as const).map(Deployment.start))
+const deployments = await Promise.all(
+  (['redis', 'hearsay', 'hearsay-unencrypted'] as const).map((backend) => Deployment.start(backend)),
+)
 try {
   const runs = await Promise.all(deployments.map(prepare))
   for (let i = 0; i < WARM_UP.rounds; i++) await Promise.all(runs.map((run) => run(WARM_UP.perSecond / clients)))

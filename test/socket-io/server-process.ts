@@ -98,13 +98,13 @@ const operations: Operations = {
     return (await io.in(rooms).fetchSockets())
       .map(({ id, data, handshake, rooms: joined }) => {
         const names = [...joined].filter((room) => room !== id)
-        return `${data.user} on ${data.server} with ${JSON.stringify(handshake.auth)} in ${names}`
+        return `${data.user} on ${data.server} with ${JSON.stringify(handshake.auth)} in ${names.join()}`
       })
       .sort()
   },
   askSocket: async (user) => (await io.in(user).fetchSockets())[0]?.timeout(30_000).emitWithAck('who'),
   serverSideEmit: (note) => io.serverSideEmit('note', note),
-  askServers: async (...args) => (await io.serverSideEmitWithAck(...args)).sort(),
+  askServers: async (...args) => (await io.serverSideEmitWithAck(...args)).map(String).sort(),
   notes: () => notes,
   async shutDown() {
     await io.close()

@@ -18,14 +18,14 @@ export class DirectClient {
     const send = (packet: object): void => {
       for (const frame of io.encoder.encode({ nsp, ...packet } as never)) this.#connection.emit('data', frame)
     }
-    const decoder = new io._parser.Decoder()
-    decoder.on('decoded', ({ type, id, data }) => {
-      if (type === PACKETS.connect) this.id = data.sid
+    const decoder = new io['_parser'].Decoder()
+    decoder.on('decoded', ({ type, id, data }: { type: number; id?: number; data: never }) => {
+      if (type === PACKETS.connect) this.id = (data as { sid: string }).sid
       if (type !== PACKETS.event) return
       this.events.push(data)
       const { acknowledge } = this
       if (id !== undefined && acknowledge)
-        queueMicrotask(() => send({ type: PACKETS.ack, id, data: [acknowledge(...data)] }))
+        queueMicrotask(() => send({ type: PACKETS.ack, id, data: [acknowledge(...(data as unknown[]))] }))
     })
     const connection = Object.assign(this.#connection, {
       protocol: 4,
@@ -49,5 +49,5 @@ export class DirectClient {
 
 /** Prepares a server that has no port for {@link DirectClient}s. */
 export function withoutNetwork(io: Server): Server {
-  return io.bind(Object.assign(new EventEmitter(), { close() {} }) as never)
+  return io.bind(Object.assign(new EventEmitter(), { close() {} }))
 }

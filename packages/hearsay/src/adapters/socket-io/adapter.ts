@@ -120,7 +120,7 @@ export class HearsayAdapter extends Adapter implements Receiver {
 
   #onEmit(args: unknown, response: Response | undefined): void {
     if (!Array.isArray(args) || args[0] === undefined) return response?.end()
-    this.nsp._onServerSideEmit(response ? [...args, (value: unknown) => this.#respond(response, value)] : args)
+    this.nsp['_onServerSideEmit'](response ? [...args, (value: unknown) => this.#respond(response, value)] : args)
   }
 
   async #onFetch(options: BroadcastOptions, response: Response): Promise<void> {

@@ -144,7 +144,7 @@ export class Channel {
         if (!isServer) waiting.delete(member)
         else if (waiting.has(member) && this.#calls.has(info.id))
           this.publish({ type: 'remind', instance: member.instance as string, call: info })
-        this.#review(call)
+        return this.#review(call)
       })
     }
     if (isLate) this.#review(call)

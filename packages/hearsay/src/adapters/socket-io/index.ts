@@ -65,7 +65,7 @@ export function createAdapter(node: AdapterNode, options: AdapterOptions = {}): 
 
   // not an arrow function, because socket.io calls it with `new`
   return function (nsp) {
-    if ((nsp as Namespace).server._opts.connectionStateRecovery) {
+    if ((nsp as Namespace).server['_opts'].connectionStateRecovery) {
       const message = 'the hearsay adapter does not support connectionStateRecovery: remove that option'
       throw new HearsayError('ERR_UNSUPPORTED', message)
     }

@@ -80,7 +80,7 @@ export class PacketCodec {
 
   /** Returns the data of each packet. Throws if one is malformed. */
   decode(frames: readonly Frame[]): unknown[][] {
-    const decoder = new this.#nsp.server._parser.Decoder({ maxAttachments: frames.length })
+    const decoder = new this.#nsp.server['_parser'].Decoder({ maxAttachments: frames.length })
     const packets: unknown[][] = []
     decoder.on('decoded', ({ data }) => packets.push([...data]))
     for (const frame of frames) decoder.add(frame)

@@ -174,7 +174,7 @@ describe('calls', () => {
     expect(await net.settle(a.io.local.timeout(100).emitWithAck('who'))).toEqual(idsOf(a))
     b.io.on('double', (n, ack) => ack(2 * n))
     c.io.on('double', (_n, ack) => ack())
-    expect((await net.settle(a.io.serverSideEmitWithAck('double', 4))).sort()).toEqual([8, undefined])
+    expect(new Set(await net.settle(a.io.serverSideEmitWithAck('double', 4)))).toEqual(new Set([8, undefined]))
     expect(await net.settle(a.io.sockets.adapter.serverCount())).toBe(3)
   })
 
