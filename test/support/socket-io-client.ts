@@ -19,10 +19,10 @@ export class DirectClient {
       for (const frame of io.encoder.encode({ nsp, ...packet } as never)) this.#connection.emit('data', frame)
     }
     const decoder = new io['_parser'].Decoder()
-    decoder.on('decoded', ({ type, id, data }: { type: number; id?: number; data: never }) => {
+    decoder.on('decoded', ({ type, id, data }: { type: number; id?: number; data?: unknown }) => {
       if (type === PACKETS.connect) this.id = (data as { sid: string }).sid
       if (type !== PACKETS.event) return
-      this.events.push(data)
+      this.events.push(data as unknown[])
       const { acknowledge } = this
       if (id !== undefined && acknowledge)
         queueMicrotask(() => send({ type: PACKETS.ack, id, data: [acknowledge(...(data as unknown[]))] }))
