@@ -195,14 +195,21 @@ describe('calls', () => {
     expect(a.errors).toEqual([])
   })
 
-  it('get each response once if connections are reset', async () => {
+  it.each(['response', 'confirmation'])('get each response once if a reset loses the %s', async (lost) => {
     const { net, a, b, c, fetchIds } = await start({ latency: 10 })
-    for (let delayMs = 5; delayMs < 40; delayMs += 10) {
-      await net.settle(fetchIds(a.io))
-      await net.advance(1000)
-      net.setTimeout(() => net.resetConnections(b.node), delayMs)
-      expect(await net.settle(fetchIds(a.io))).toEqual(idsOf(a, b, c))
-    }
+    await net.settle(fetchIds(a.io))
+    await net.advance(1000)
+    c.client.acknowledge = undefined
+    const acks = a.io
+      .timeout(3000)
+      .emitWithAck('who')
+      .catch(({ responses }) => responses)
+    await net.advance(5)
+    const heal = lost === 'response' ? net.drop('tcp', [b.node], [a.node]) : net.drop('tcp', [a.node], [b.node])
+    await net.advance(50)
+    net.resetConnections(b.node)
+    heal()
+    expect((await net.settle(acks)).sort()).toEqual(idsOf(a, b))
   })
 
   it('fetch more than the limit of one message', async () => {
@@ -224,6 +231,7 @@ describe('calls', () => {
     it.each(['before', 'during'])('%s them', async (when) => {
       const { net, a, b, c, fetchIds } = await start({}, NEVER)
       await net.settle(fetchIds(a.io))
+      await net.advance(100)
       c.client.acknowledge = undefined
       b.io.on('ask', (ack) => ack('b'))
       const exiting = when === 'before' ? exit(net, c) : undefined
