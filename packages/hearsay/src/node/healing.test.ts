@@ -156,3 +156,22 @@ describe('a node that resumes from a long pause', () => {
     expect(versions.filter((version) => version !== '2')).toEqual([])
   })
 })
+
+describe('a node that restarts after a graceful leave', () => {
+  // Members drop it from their tables at different times, and those that have done so accept any incarnation.
+  it.each([31, 32, 33, 34])('is listed by all members at once, %i s later', async (seconds) => {
+    const net = virtualNetwork()
+    const seed = await net.createNode()
+    const nodes = [seed]
+    while (nodes.length < 6) {
+      nodes.push(await net.createNode({ join: seed.address }))
+      await net.advance(1300)
+    }
+    const leaver = await net.createNode({ join: seed.address })
+    await net.advance(1000)
+    await net.settle(leaver.leave())
+    await net.advance(seconds * 1000)
+    nodes.push(await net.restart(leaver))
+    await net.until(() => isWhole(nodes), HEAL_MS)
+  })
+})

@@ -95,7 +95,11 @@ export class StateRules {
     }
     if (isSelf) this.#onAliveSelf(alive)
     else if (alive.incarnation > table.incarnation(known) || moved) this.#accept(known, alive)
-    else if (table.state(known) === 'dead') this.#notifier.onActive(known) // it may be back, and unaware of its death
+    else if (table.state(known) === 'dead')
+      this.#notifier.onActive(known) // it may be back, and unaware of its death
+    // its successor has joined through members that no longer have the row, so they did not make it refute
+    else if (table.state(known) === 'left' && !sameBytes(table.meta(known), alive.meta))
+      this.#notifier.notifyClaimant(known, alive.peer)
   }
 
   /** Adds an unknown member without gossiping it. */
