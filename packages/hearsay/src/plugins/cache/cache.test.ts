@@ -274,6 +274,15 @@ describe('joining and leaving', () => {
     expect(holders('kept')).toBe(5)
   })
 
+  it('waits for the join of a node that invalidates and leaves before it', async () => {
+    const { net, nodes, fill, holders } = await cluster(3, {}, { network: { latency: 20 } })
+    await fill()
+    const job = await net.createNode({ join: nodes[0].name, plugins: [cache()] })
+    await job.cache('c').invalidate('k')
+    expect(await net.settle(job.leave())).toEqual({ unconfirmed: [] })
+    expect(holders()).toBe(0)
+  })
+
   it('keeps entries through a rolling restart', async () => {
     const { net, nodes, caches, fill } = await cluster(6)
     await fill()

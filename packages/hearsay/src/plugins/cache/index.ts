@@ -73,7 +73,7 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
       })
 
       const state: DrainState = new DrainState(context, async ({ report }) => {
-        await state.until(() => waiting.size === 0 && !layer.isPending)
+        await state.until(() => waiting.size === 0 && !layer.isPending && (state.isReady || isolated.size === 0))
         for (const name of new Set([...layer.unconfirmed, ...isolated, ...[...waiting].map((call) => call.name)])) {
           const message = `not every member has confirmed the invalidations of cache "${name}": call clear() on another member`
           report({ kind: 'cache', name, reason: isolated.has(name) ? 'no-peer' : 'timeout', isOnDisk: false, message })
