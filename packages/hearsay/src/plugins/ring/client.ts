@@ -58,12 +58,18 @@ export class RingClient {
     const deadline = host.now() + timeoutMs
     const fail = (code: HearsayError['code'], problem: string, cause?: unknown): HearsayError =>
       new HearsayError(code, `the request for key "${key}" in ring "${settings.name}" ${problem}`, { cause })
+    let lost: string | undefined
+    /** These errors promise that the handler has not run, which an earlier attempt can make untrue. */
+    const refusal = (error: HearsayError): HearsayError =>
+      lost === undefined
+        ? error
+        : fail('ERR_MEMBER_LOST', `may have run on ${lost}, and cannot be retried: ${error.message}`, error)
     let hops = 0
     let obstacle = 'the members of the ring are not known yet'
     for (let backoffMs = MIN_BACKOFF_MS; host.now() < deadline; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
       const { placement } = ownership
       let member = placement.owner(shardOf(key))?.name
-      if (member === undefined && ownership.isReady) throw emptyRing(settings.name)
+      if (member === undefined && ownership.isReady) throw refusal(emptyRing(settings.name))
       for (const tried: string[] = []; member !== undefined && member !== '' && !tried.includes(member); ) {
         tried.push(member)
         let reply: Uint8Array
@@ -77,16 +83,19 @@ export class RingClient {
           if (error.code === 'ERR_MEMBER_LOST' && !idempotent)
             throw fail(error.code, `lost contact with ${member}; it may or may not have run`, error)
           if (error.code !== 'ERR_MEMBER_LOST' && !NOT_RUN.has(error.code)) throw error
+          if (error.code === 'ERR_MEMBER_LOST') lost = member
           obstacle = `${member} is unavailable`
           break
         }
         if (reply[0] === REPLIES.served) return reply.subarray(1)
         if (reply[0] === REPLIES.busy)
-          throw fail('ERR_BUSY', `was refused: too many requests wait on ${member} for a handoff`)
+          throw refusal(fail('ERR_BUSY', `was refused: too many requests wait on ${member} for a handoff`))
         if (reply[0] === REPLIES.noHandler)
-          throw fail('ERR_NO_HANDLER', `has no handler on ${member}: give that member "handle", or "weight: 0"`)
+          throw refusal(
+            fail('ERR_NO_HANDLER', `has no handler on ${member}: give that member "handle", or "weight: 0"`),
+          )
         obstacle = `${tried.join(', ')} disagree with this node about the owner`
-        if (++hops > maxHops) throw fail('ERR_TOO_MANY_HOPS', `was redirected ${hops} times: ${obstacle}`)
+        if (++hops > maxHops) throw refusal(fail('ERR_TOO_MANY_HOPS', `was redirected ${hops} times: ${obstacle}`))
         member = decodeUtf8(reply, 1)
       }
       const limits = { signal, timeoutMs: Math.min(backoffMs, deadline - host.now()) }

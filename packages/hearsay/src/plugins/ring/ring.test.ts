@@ -130,6 +130,15 @@ describe('ring: requests', () => {
     expect(a.counts.has(once1)).toBe(false)
   })
 
+  it('does not claim that an idempotent request has not run, if an earlier attempt may have', async () => {
+    const cluster = new CounterRing()
+    const owner = await cluster.add('owner', { handle: never })
+    const caller = await cluster.add('caller', { weight: 0 })
+    const request = caller.ring.request('key', undefined, { idempotent: true })
+    cluster.net.setTimeout(() => cluster.net.crash(owner.node), 100)
+    expect(await cluster.codeOf(request)).toBe('ERR_MEMBER_LOST')
+  })
+
   it('does not answer a request with the reply to one from before a restart', async () => {
     const cluster = new CounterRing()
     const { net } = cluster
