@@ -2,12 +2,14 @@ import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { primaryIp, RoutedHosts } from '../nat/routed-hosts.ts'
+import { ShardingObserver } from '../sharding/observer.ts'
 import { TestProcess } from '../support/child-process.ts'
+import { entriesOf, entryReader, entryWriter } from '../support/history-file.ts'
 import { builtScript } from '../support/project.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { type ClientPlan, COMMANDS } from './client-plan.ts'
 import { type History, monotonicNow, readHistory } from './history.ts'
-import { entriesOf, type StateEntry, stateReader, stateWriter } from './state-history.ts'
+import type { StateEntry, StateObservation } from './state-history.ts'
 
 /** A client's process. Its node is named after its host. */
 export interface Client {
@@ -22,6 +24,8 @@ export interface Client {
 /** Where a client starts. By default, it gets the host that has been unused for longest, and an empty disk. */
 export type Placement = Partial<Pick<Client, 'host' | 'disk'>>
 
+const RING_KEYS = 100
+
 const RULESET = `add table ip router
 add chain ip router forward { type filter hook forward priority filter; }
 `
@@ -34,6 +38,7 @@ export class ChaosCluster implements AsyncDisposable {
   readonly warnings: Map<string, number> = new Map()
   /** The histories and disks are kept here unless {@link removeFolder} is called. */
   readonly folder: string
+  readonly sharding: ShardingObserver
   /** Set it once only graceful leaves will follow. */
   isDeploying = false
   readonly #network: RoutedHosts
@@ -41,7 +46,7 @@ export class ChaosCluster implements AsyncDisposable {
   readonly #tombstoneMs: number
   readonly #started: Client[] = []
   readonly #freeHosts: Set<number>
-  readonly #recordState: ReturnType<typeof stateWriter>
+  readonly #recordState: (client: number, observation: StateObservation) => void
   readonly #stateReaders: (() => StateEntry[])[]
   readonly #stateEntries: StateEntry[] = []
 
@@ -51,9 +56,10 @@ export class ChaosCluster implements AsyncDisposable {
     this.#freeHosts = new Set(this.#seeds.keys())
     this.#tombstoneMs = tombstoneMs
     this.folder = mkdtempSync(join(tmpdir(), 'hearsay-chaos-'))
+    this.sharding = new ShardingObserver(this)
     const path = join(this.folder, 'state-cluster.jsonl')
-    this.#recordState = stateWriter(path)
-    this.#stateReaders = [stateReader(path)]
+    this.#recordState = entryWriter(path)
+    this.#stateReaders = [entryReader(path)]
   }
 
   /** Starts a client, and waits until it has synced and is publishing and writing. */
@@ -77,6 +83,7 @@ export class ChaosCluster implements AsyncDisposable {
 
   /** Kills a client. `isDiskLost` means that no client will start with the current content of its disk. */
   async kill(client: Client, isDiskLost: boolean): Promise<void> {
+    this.sharding.record(client.number, { type: 'killed' })
     await this.#stop(client, 'SIGKILL', null)
     this.#recordState(client.number, { type: 'killed', isDiskLost })
   }
@@ -169,6 +176,9 @@ export class ChaosCluster implements AsyncDisposable {
       tombstoneMs: this.#tombstoneMs,
       isDeploying: this.isDeploying,
       isJob,
+      folder: this.folder,
+      keys: RING_KEYS,
+      requestsPerStep: 1,
     }
     const command = [process.execPath, builtScript('test/chaos/client-process.js'), JSON.stringify(plan)]
     const child = new TestProcess('ip', this.#network.argumentsFor(host, command), {}, (line) => {
@@ -179,7 +189,8 @@ export class ChaosCluster implements AsyncDisposable {
     })
     const client = { number, host, disk, process: child }
     this.#started.push(client)
-    this.#stateReaders.push(stateReader(plan.statePath))
+    this.#stateReaders.push(entryReader(plan.statePath))
+    this.sharding.add(number)
     return client
   }
 

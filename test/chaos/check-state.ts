@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
+import { entriesOf } from '../support/history-file.ts'
 import {
   type Collection,
   type Counter,
   type EntryOf,
-  entriesOf,
   type KeyWrite,
   MAX_KEY_BYTES,
   type StateEntry,

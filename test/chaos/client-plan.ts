@@ -1,12 +1,13 @@
+import type { ShardingPlan } from '../sharding/client.ts'
 import type { StatePlan } from './state-workload.ts'
 
 /** The argument of a client's process, as JSON. */
-export interface ClientPlan extends StatePlan {
+export interface ClientPlan extends StatePlan, ShardingPlan {
   readonly name: string
   readonly seeds: readonly string[]
   readonly historyPath: string
   readonly statePath: string
-  /** A job writes once and leaves. It uses no topics. */
+  /** A job writes once and leaves. It uses no topics and no ring. */
   readonly isJob: boolean
 }
 

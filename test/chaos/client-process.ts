@@ -1,8 +1,11 @@
-// A client for the check `chaos`. It runs the topic and state workloads on one node, and takes commands as signals.
+// A client for the check `chaos`. It runs all workloads on one node, and takes commands as signals.
 import { createNode } from '../../packages/hearsay/src/index.ts'
+import { ShardingClient } from '../sharding/client.ts'
+import { shardingPlugins } from '../sharding/workload.ts'
+import { entryWriter } from '../support/history-file.ts'
 import { type ClientPlan, COMMANDS } from './client-plan.ts'
 import { historyWriter } from './history.ts'
-import { stateWriter } from './state-history.ts'
+import type { StateObservation } from './state-history.ts'
 import { StateWorkload } from './state-workload.ts'
 import { TopicWorkload } from './topic-workload.ts'
 
@@ -13,7 +16,7 @@ const HASTY_LEAVE_TIMEOUT_MS = 500
 
 const plan = JSON.parse(process.argv[2] ?? '') as ClientPlan
 const record = historyWriter(plan.historyPath)
-const recordState = stateWriter(plan.statePath)
+const recordState = entryWriter<StateObservation>(plan.statePath)
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
 
 let clockErrorMs = 0
@@ -21,7 +24,8 @@ const trueNow = Date.now
 Date.now = () => trueNow() + clockErrorMs
 
 // A fixed key is safe here: the namespaces are isolated.
-const node = await createNode({ name: plan.name, bind: '0.0.0.0', join: plan.seeds, key: new Uint8Array(32).fill(1) })
+const key = new Uint8Array(32).fill(1)
+const node = await createNode({ name: plan.name, bind: '0.0.0.0', join: plan.seeds, key, plugins: shardingPlugins() })
 node.on('warning', ({ code, message }) => print(`warning: ${code} ${message}`))
 
 const openState = (): Promise<StateWorkload> =>
@@ -30,19 +34,29 @@ const openState = (): Promise<StateWorkload> =>
 async function serve(): Promise<void> {
   const topics = new TopicWorkload(node, plan.client, record)
   const state = await openState()
+  const sharding = new ShardingClient(node, plan)
+  sharding.start()
   await Promise.all([topics.start(), state.start()])
+  const leave = (timeoutMs: number): Promise<unknown> => sharding.workload.leave(() => state.leave(timeoutMs))
   const actions: Record<keyof typeof COMMANDS, () => unknown> = {
     publishQuietly: topics.publishQuietly,
-    snapshot: () => state.snapshot(),
+    snapshot() {
+      state.snapshot()
+      sharding.snapshot()
+    },
     advanceClock: () => (clockErrorMs += DAY_MS),
     rewindClock: () => (clockErrorMs -= DAY_MS),
     async finish() {
-      await topics.stop()
+      await Promise.all([topics.stop(), sharding.stop()])
       record({ type: 'finished' })
       await state.finish()
     },
-    leave: () => topics.stop().then(() => state.leave(LEAVE_TIMEOUT_MS)),
-    leaveInHaste: () => topics.stop().then(() => state.leave(HASTY_LEAVE_TIMEOUT_MS)),
+    leave: () => Promise.all([topics.stop(), sharding.stop()]).then(() => leave(LEAVE_TIMEOUT_MS)),
+    async leaveInHaste() {
+      sharding.stop().catch(() => {}) // the leave rejects its calls
+      await topics.stop()
+      await leave(HASTY_LEAVE_TIMEOUT_MS)
+    },
   }
   for (const [command, action] of Object.entries(actions))
     process.on(COMMANDS[command as keyof typeof COMMANDS], action)

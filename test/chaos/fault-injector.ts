@@ -34,8 +34,12 @@ export async function inject(
   const victim = clients[0] as Client
   switch (kind) {
     case 'pause':
+      cluster.sharding.record(victim.number, { type: 'paused' })
       victim.process.signal('SIGSTOP')
-      return () => victim.process.signal('SIGCONT')
+      return () => {
+        victim.process.signal('SIGCONT')
+        cluster.sharding.record(victim.number, { type: 'resumed' })
+      }
     case 'fast clock':
     case 'slow clock':
       cluster.command(kind === 'fast clock' ? 'advanceClock' : 'rewindClock', [victim])

@@ -1,5 +1,4 @@
-import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs'
-import { monotonicNow } from './history.ts'
+import type { Stamped } from '../support/history-file.ts'
 
 /** The keyed collections, and whether each is on disk: two stores, an `OrSet` and an `LwwMap`. */
 export const IS_DURABLE = { sessions: false, orders: true, tags: false, prices: true } as const
@@ -68,39 +67,8 @@ export type StateObservation =
   /** Every running client has shown all writes that were acknowledged before `cutoff`. It is about no single client. */
   | { readonly type: 'checkpoint'; readonly cutoff: number }
 
-/** An observation with its client's number, and its time on the clock of {@link monotonicNow}. */
-export type StateEntry = StateObservation & { readonly client: number; readonly at: number }
+/** An observation with its client's number, and its time on the machine's monotonic clock. */
+export type StateEntry = Stamped<StateObservation>
 
 /** The entries of one type. */
 export type EntryOf<Type extends StateEntry['type']> = StateEntry & { readonly type: Type }
-
-/** Returns a function that appends to a history. SIGKILL can tear only the last entry, which readers ignore. */
-export function stateWriter(path: string): (client: number, observation: StateObservation) => void {
-  const file = openSync(path, 'a')
-  return (client, observation) => {
-    writeSync(file, `${JSON.stringify({ ...observation, client, at: monotonicNow() })}\n`)
-  }
-}
-
-/** Returns a function that reads the entries that were appended to a history since its last call. */
-export function stateReader(path: string): () => StateEntry[] {
-  let position = 0
-  return () => {
-    const file = openSync(path, 'a+')
-    const bytes = Buffer.alloc(fstatSync(file).size - position)
-    readSync(file, bytes, { position })
-    closeSync(file)
-    const length = bytes.lastIndexOf('\n') + 1
-    position += length
-    const lines = bytes.toString('utf8', 0, length).split('\n')
-    return lines.slice(0, -1).map((line) => JSON.parse(line) as StateEntry)
-  }
-}
-
-/** Returns the entries of one type. */
-export function entriesOf<Type extends StateEntry['type']>(
-  entries: readonly StateEntry[],
-  type: Type,
-): EntryOf<Type>[] {
-  return entries.filter((entry): entry is EntryOf<Type> => entry.type === type)
-}

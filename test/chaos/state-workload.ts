@@ -134,13 +134,14 @@ export class StateWorkload {
   }
 
   /** Leaves right after a last round of writes. */
-  async leave(timeoutMs: number): Promise<void> {
+  async leave(timeoutMs: number): ReturnType<HearsayNode['leave']> {
     this.#isStopped = true
     await this.#discardQuarantines()
     this.#step()
     const { unconfirmed } = await this.#node.leave({ timeoutMs })
     await Promise.all(this.#pending)
     this.#record({ type: 'left', unconfirmed: unconfirmed.map(({ name }) => name) })
+    return { unconfirmed }
   }
 
   async #keepWriting(): Promise<void> {

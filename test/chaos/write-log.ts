@@ -1,8 +1,8 @@
+import { entriesOf } from '../support/history-file.ts'
 import {
   type Collection,
   type CounterWrite,
   type EntryOf,
-  entriesOf,
   IS_DURABLE,
   type KeyWrite,
   type StateEntry,

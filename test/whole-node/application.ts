@@ -3,6 +3,7 @@ import type { HearsayNode, TopicMessage } from '../../packages/hearsay/src/index
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { BROADCASTS, type History, type Process, type Published, type Subscription } from './history.ts'
 import { pick } from './plan.ts'
+import { ShardingApplication } from './sharding/application.ts'
 import { StateApplication } from './state/application.ts'
 
 /** The topics, each named after its order. */
@@ -26,6 +27,7 @@ export class Application {
   /** The addresses in the node's `join` option. */
   readonly seeds: readonly string[]
   readonly state: StateApplication
+  readonly sharding: ShardingApplication
   isPaused = false
   readonly #net: VirtualNetwork
   readonly #history: History
@@ -66,6 +68,7 @@ export class Application {
     this.process = process
     history.processes.push(process)
     this.state = new StateApplication(net, history, node, process, (call, action) => this.#call(call, action))
+    this.sharding = new ShardingApplication(net, history, node, process, (call, action) => this.#call(call, action))
     for (const type of MEMBER_EVENTS)
       node.on(type, (member) => process.memberEvents.push({ type, member, at: net.now }))
     node.on('event', ({ payload }) => process.userEvents.push({ id: idOf(payload), at: net.now }))
@@ -151,7 +154,7 @@ export class Application {
       return isSynced && (isSeed || (member?.instance === instance && member.status === 'alive'))
     })
     return this.#track('leave', async () => {
-      const { unconfirmed } = await node.leave()
+      const { unconfirmed } = await this.sharding.leave()
       process.leave = { at: this.#net.now, unconfirmed, readyPeers }
       for (const { name } of unconfirmed) this.#history.ledger.excuseUnshared(name)
     })
@@ -164,6 +167,7 @@ export class Application {
       isClosed,
       members: this.node.members(),
       state: isClosed ? undefined : this.state.inspect(),
+      sharding: isClosed ? undefined : this.sharding.inspect(),
     }
   }
 

@@ -80,6 +80,11 @@ function reportCoverage(report: Report, outcomes: readonly Outcome[]): void {
     unconfirmedLeaves: 'leaves with unconfirmed state',
     soldUnits: 'sold units',
     fetches: 'fetched payloads',
+    ringAnswers: 'answered ring requests',
+    ringErrors: 'rejected ring requests',
+    handoffs: 'keys handed over',
+    singletonRuns: 'runs of a singleton',
+    cacheReads: 'cache reads',
     virtualDays: 'virtual days',
   })
   for (const { name, withinMs } of CHECKERS) {

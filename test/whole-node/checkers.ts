@@ -12,6 +12,7 @@ import {
   type Subscription,
 } from './history.ts'
 import { ABSENCES, type FaultKind, MINUTE, SECOND } from './plan.ts'
+import { SHARDING_RUN_CHECKERS } from './sharding/checkers.ts'
 import { STATE_CHECKERS } from './state/checkers.ts'
 
 /** The limits that the documentation states. They are not imported, so that a changed default is noticed. */
@@ -49,6 +50,7 @@ export const CHECKERS: readonly Checker[] = [
   { name: 'prompt delivery after an absence', violations: lateMessages },
   { name: 'no history for a late subscriber', violations: oldMessages },
   ...STATE_CHECKERS,
+  ...SHARDING_RUN_CHECKERS,
   { name: 'no errors', violations: errors },
   { name: 'every promise settles', withinMs: 2 * MINUTE, violations: pendingCalls },
 ]

@@ -6,6 +6,7 @@ import {
   virtualNetwork,
   type VirtualNodeOptions,
 } from '../../packages/hearsay/src/testing/index.ts'
+import { shardingPlugins } from '../sharding/workload.ts'
 import { Application, TOPICS } from './application.ts'
 import { History, type Process } from './history.ts'
 import { HORIZON_MS, pick, type Plan, randomStream } from './plan.ts'
@@ -166,9 +167,13 @@ export class Cluster {
     const { ledger } = this.history
     for (const { node, state } of this.live) if (!node.isClosed) state.inspect()
     const random = this.#lastWrites
-    for (let left = randomInt(random, MAX_LAST_WRITES + 1); left > 0; left--) application.state.act(random)
+    for (let left = randomInt(random, MAX_LAST_WRITES + 1); left > 0; left--) {
+      application.state.act(random)
+      application.sharding.act(random)
+    }
     ledger.end(application.process)
     if (how === 'leave') return application.leave()
+    application.sharding.record({ type: 'killed' })
     application.process.end = { how, at: this.net.now }
     if (how === 'crash') this.net.crash(application.node)
     else this.net.cutPower(application.node)
@@ -204,6 +209,7 @@ export class Cluster {
       disk: backup?.disk,
       ...(isEncrypted && { key: KEY }),
       ...(regions > 1 && { region: `region-${randomInt(random, regions)}` }),
+      ...(workload === 'sharding' && { plugins: shardingPlugins() as never }),
       ...this.#sabotage.options,
     })
     this.#sabotage.tamper?.(node, this.net)
@@ -212,7 +218,9 @@ export class Cluster {
     for (const [write, since] of backup?.holdings ?? []) process.holdings.set(write, since)
     process.mayQuarantine = this.#farClocks > 0 || this.net.now - (backup?.at ?? this.net.now) >= HORIZON_MS
     state.clockErrorMs = clockErrorMs
-    if (workload !== 'state') for (const topic of TOPICS) if (randomInt(random, 4) > 0) application.subscribe(topic)
+    if (workload === 'sharding') application.sharding.open(this.#plan)
+    else if (workload !== 'state')
+      for (const topic of TOPICS) if (randomInt(random, 4) > 0) application.subscribe(topic)
     await state.open(this.#plan)
     this.#applications.push(application)
     return application

@@ -132,6 +132,7 @@ function setPaused({ net }: Cluster, application: Application, isPaused: boolean
   application.isPaused = isPaused
   if (isPaused) net.pause(application.node)
   else net.resume(application.node)
+  application.sharding.setPaused(isPaused)
 }
 
 /** Ends a node just after it has published, and usually starts it again. */

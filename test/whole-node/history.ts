@@ -1,4 +1,5 @@
 import type { UnconfirmedState } from '../../packages/hearsay/src/index.ts'
+import type { Entry, Snapshot } from '../sharding/history.ts'
 import type { Fault } from './plan.ts'
 import { type Holder, Ledger, type Reading } from './state/ledger.ts'
 
@@ -78,6 +79,7 @@ export interface View {
   readonly isClosed: boolean
   readonly members: readonly SeenMember[]
   readonly state: StateView | undefined
+  readonly sharding: Snapshot | undefined
 }
 
 /** The replicated state of a process, by name. */
@@ -157,6 +159,8 @@ export interface Round {
   readonly startedAt: number
   /** When the last fault ended. */
   healedAt: number | undefined
+  /** When the guarantees that hold eventually first held again. */
+  recoveredAt: number | undefined
   /** Whether some nodes had no way to find each other, and had to be joined by hand. */
   neededOperator: boolean
 }
@@ -179,6 +183,8 @@ export class History {
   readonly payloads: Payload[] = []
   readonly fetches: Fetch[] = []
   readonly limits: LimitTrial[] = []
+  /** What the ring, the singleton and the cache did. A client is a position in `processes`. */
+  readonly sharding: Entry[] = []
   readonly calls: Call[] = []
   readonly errors: { readonly process: Process; readonly text: string }[] = []
 

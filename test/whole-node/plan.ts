@@ -65,9 +65,10 @@ export interface Plan {
   readonly isEncrypted: boolean
   /**
    * What the applications do. `'mixed'` adds a store and two CRDTs to the messages: their anti-entropy keeps connections
-   * warm, and triples the cost. `'state'` uses every kind of replicated state, and payloads.
+   * warm, and triples the cost. `'state'` uses every kind of replicated state, and payloads. `'sharding'` uses
+   * a ring, a singleton and a cache.
    */
-  readonly workload: 'messages' | 'mixed' | 'state'
+  readonly workload: 'messages' | 'mixed' | 'state' | 'sharding'
   /** Whether the nodes have a gauge. Each round then takes a minute longer. */
   readonly hasGauges: boolean
   readonly regions: number
@@ -86,10 +87,12 @@ const LONG_KINDS: ReadonlySet<FaultKind> = new Set([...ABSENCES, 'crash', 'power
 /** A fault is fast-forwarded if running it in full would take more node-milliseconds than this. */
 const MAX_NODE_MS = 30 * MINUTE
 /** One in this many seeds runs every second of a partition of more than a day. */
-const FULL_DAY_EVERY = 300
+const FULL_DAY_EVERY = 360
 const FULL_DAY_SEED = 20
 /** One in this many seeds is a run with state. */
 const STATE_EVERY = 4
+/** One in this many seeds is a run with sharding. They are even, and those with state are odd. */
+const SHARDING_EVERY = 6
 /** Durations on both sides of reaping (24 h) and the tombstone horizon. */
 const SCENARIO_MS = [10 * SECOND, 2 * DAY, 26 * DAY, 35 * DAY, 35 * DAY, 70 * DAY, 200 * DAY]
 /** The faults that can overlap in a run with state, and that end no process without `leave()`. */
@@ -110,6 +113,19 @@ const ROUGH_FAULTS: readonly FaultKind[] = [
   'lost disks',
   'mass scale-down',
 ]
+/** The faults of a run with sharding during which every node stays reachable until it has left. */
+export const PLANNED_CHANGES: readonly FaultKind[] = [
+  'deploys',
+  'short jobs',
+  'rolling replacement',
+  'graceful leave',
+  'late joiner',
+  'clock jump',
+]
+/** Those that can also end nodes without warning. */
+export const CRASHES: readonly FaultKind[] = ['crash', 'address reuse', 'mass scale-down']
+/** A node that reuses the name of a crashed one is not a member until that one has been declared failed. */
+const NETWORK_FAULTS: readonly FaultKind[] = [...ABSENCES, ...ABSENCES, 'packet loss', 'cold connections', 'name reuse']
 
 /** Returns a random item. */
 export function pick<T>(items: readonly T[], random: () => number): T {
@@ -125,6 +141,7 @@ export function randomStream(seed: number, name: string): () => number {
 /** Returns the plan of a seed. Most clusters are small, because they are cheap and lose a larger share to each fault. */
 export function planOf(seed: number): Plan {
   if (seed % STATE_EVERY === STATE_EVERY - 1) return statePlanOf(seed)
+  if (seed % SHARDING_EVERY === SHARDING_EVERY - 2) return shardingPlanOf(seed)
   const random = randomStream(seed, 'plan')
   const oneIn = (count: number): boolean => randomInt(random, count) === 0
   const nodes = oneIn(12) ? pick([13, 16, 19, 23, 27, 30], random) : pick([3, 3, 3, 4, 4, 5, 5, 6, 7, 9], random)
@@ -170,6 +187,33 @@ function statePlanOf(seed: number): Plan {
     regions: pick([1, 1, 2, 3], random),
     faults: (nodes > 4 ? [0, 1] : [0, 1, 2]).flatMap((round) => stateRoundOf(round, isGraceful, random)),
   }
+}
+
+/** A third of the rounds has only planned changes, and a sixth adds only crashes, because other faults excuse more. */
+function shardingPlanOf(seed: number): Plan {
+  const random = randomStream(seed, 'plan')
+  const nodes = pick([2, 3, 3, 4, 4, 5, 7, 10], random)
+  const faults = (nodes > 5 ? [0, 1] : [0, 1, 2]).flatMap((round) => {
+    const first = pick([PLANNED_CHANGES, PLANNED_CHANGES, CRASHES, NETWORK_FAULTS, NETWORK_FAULTS, ABSENCES], random)
+    const others = [...PLANNED_CHANGES, ...(first === PLANNED_CHANGES ? [] : CRASHES), ...first]
+    return Array.from({ length: pick([1, 2, 2, 3], random) }, (_, i): Fault => {
+      const isLong = i === 0 && first === ABSENCES && randomInt(random, 3) === 0
+      const durationMs = Math.round(
+        pick(isLong ? LONG_MS : SHORT_MS.slice(0, 7), random) * (0.92 + 0.16 * randomFloat(random)),
+      )
+      const kind = pick(i === 0 ? first : others, random)
+      return {
+        kind,
+        round,
+        afterMs: randomInt(random, 5 * SECOND),
+        durationMs,
+        isFastForwarded: isLong,
+        seed: random(),
+      }
+    })
+  })
+  const network = { latencyMs: pick([0.2, 1, 1, 5, 20], random), mtu: undefined, isEncrypted: false }
+  return { seed, nodes, ...network, workload: 'sharding', hasGauges: false, regions: pick([1, 1, 2], random), faults }
 }
 
 function stateRoundOf(round: number, isGraceful: boolean, random: () => number): Fault[] {

@@ -4,6 +4,7 @@ import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts
 import type { PlantedBug } from './cluster.ts'
 import type { Gap } from './history.ts'
 import { planWith, SECOND } from './plan.ts'
+import { SHARDING_BUGS } from './sharding/planted-bugs.ts'
 import { STATE_BUGS } from './state/planted-bugs.ts'
 
 const SHORT_PARTITION = planWith('partition', 40)
@@ -117,6 +118,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     },
   },
   ...STATE_BUGS,
+  ...SHARDING_BUGS,
   { checker: 'no errors', plan: SHORT_PARTITION, tamper: (node) => node.once('fail', () => void node.close()) },
   {
     checker: 'every promise settles',

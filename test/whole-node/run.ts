@@ -1,4 +1,5 @@
 import { randomInt, sampleItems } from '../../packages/hearsay/src/base/rng.ts'
+import { entriesOf } from '../support/history-file.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { TOPICS } from './application.ts'
 import { CHECKERS } from './checkers.ts'
@@ -32,6 +33,11 @@ export interface Outcome extends RunOutcome {
   readonly unconfirmedLeaves: number
   readonly soldUnits: number
   readonly fetches: number
+  readonly ringAnswers: number
+  readonly ringErrors: number
+  readonly handoffs: number
+  readonly singletonRuns: number
+  readonly cacheReads: number
   readonly virtualDays: number
 }
 
@@ -104,7 +110,7 @@ class Run {
     const received = this.#history.subscriptions.flatMap((subscription) => subscription.received)
     const gaps = (reason: string): number => received.filter(({ gap }) => gap?.reason === reason).length
     const violations = this.#violations
-    const { ledger, processes, sales, fetches } = this.#history
+    const { ledger, processes, sales, fetches, sharding } = this.#history
     return {
       plan: this.#plan,
       nodes: this.#plan.nodes,
@@ -124,13 +130,24 @@ class Run {
       unconfirmedLeaves: processes.filter(({ leave }) => leave !== undefined && leave.unconfirmed.length > 0).length,
       soldUnits: sales.reduce((sum, { sold }) => sum + sold, 0),
       fetches: fetches.filter(({ result }) => result?.is === 'intact').length,
+      ringAnswers: entriesOf(sharding, 'answered').length,
+      ringErrors: entriesOf(sharding, 'rejected').length,
+      handoffs: entriesOf(sharding, 'received').length,
+      singletonRuns: entriesOf(sharding, 'task started').length,
+      cacheReads: entriesOf(sharding, 'read').length,
       virtualDays: Math.floor(this.cluster.net.now / DAY),
     }
   }
 
   async #playRound(index: number, faults: readonly Fault[]): Promise<void> {
     const { net } = this.cluster
-    const round: Round = { faults, startedAt: net.now, healedAt: undefined, neededOperator: false }
+    const round: Round = {
+      faults,
+      startedAt: net.now,
+      healedAt: undefined,
+      recoveredAt: undefined,
+      neededOperator: false,
+    }
     this.#history.rounds.push(round)
     this.#silences = 0
     const random = randomStream(this.#plan.seed, `workload ${index}`)
@@ -148,9 +165,21 @@ class Run {
     stopWorkload()
     await this.#judge(round.healedAt)
     if (this.#violations.length > 0) return
+    round.recoveredAt = net.now
+    if (this.#plan.workload === 'sharding' && faults.length > 0) await this.#playCalm(random)
     await this.#emptyQuarantines(random)
     this.#history.ledger.settle(net.now)
     for (const process of this.#history.live) process.settledAt ??= net.now
+  }
+
+  /** Runs the workload on the recovered cluster, where no fault excuses anything. */
+  async #playCalm(random: () => number): Promise<void> {
+    const { net } = this.cluster
+    await net.advance(1)
+    const stopWorkload = this.#startWorkload(ACTION_MS, random)
+    await net.advance(AFTERMATH_MS)
+    stopWorkload()
+    await this.#judge(net.now)
   }
 
   /** Only one node restores values, and it goes last, so that a restored value is never mistaken for a quarantined one. */
@@ -168,7 +197,8 @@ class Run {
       const { running } = this.cluster
       if (this.#silences === 0 && this.#skip === undefined && running.length > 0) {
         const application = pick(running, random)
-        const actor = this.#plan.workload === 'state' ? application.state : application
+        const { workload } = this.#plan
+        const actor = workload === 'state' || workload === 'sharding' ? application[workload] : application
         actor.act(random)
       }
       cancel = net.setTimeout(tick, this.#skip?.ms ?? randomInt(random, Math.ceil(2 * meanMs)))
@@ -187,7 +217,10 @@ class Run {
       if (net.now >= deadline) throw new Error('a fault did not end, because a call to a node never settled')
       await net.advance(deadline - net.now + 1, () => this.#activeFaults === 0 || this.#skip !== undefined)
       if (this.#skip === undefined) continue
+      const { running } = this.cluster
+      for (const { sharding } of running) sharding.setPaused(true)
       await net.fastForward(this.#skip.ms)
+      for (const { sharding } of running) sharding.setPaused(false)
       this.#skip.onDone()
       this.#skip = undefined
     }

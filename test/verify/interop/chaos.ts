@@ -6,8 +6,9 @@ import { checkHistories, type Verdict, type Violation } from '../../chaos/check-
 import { checkAggregate, checkOutcome, checkSafety, type StateViolation, salesOf } from '../../chaos/check-state.ts'
 import { checkpoint, type FaultKind, inject } from '../../chaos/fault-injector.ts'
 import type { Entry, History } from '../../chaos/history.ts'
-import { entriesOf, type StateEntry } from '../../chaos/state-history.ts'
+import type { StateEntry } from '../../chaos/state-history.ts'
 import { writeLog } from '../../chaos/write-log.ts'
+import { entriesOf } from '../../support/history-file.ts'
 import { replayedSeed } from '../../support/seed.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
@@ -79,25 +80,27 @@ const PLANTED: readonly (readonly [Violation['kind'], (history: History, first: 
     ['loss', (history, _first, second) => history.toSpliced(second, 1)],
   ]
 
-/** Pub/sub and replicated state keep their guarantees between real processes, as judged by what the clients record. */
+/** All features keep their guarantees between real processes, as judged by what the clients record. */
 export const check: Check = {
   name: 'chaos',
   title:
-    'under kill -9, lost disks, SIGSTOP, partitions, wrong clocks and rolling replacements, topics and state keep their guarantees',
+    'under kill -9, lost disks, SIGSTOP, partitions, wrong clocks and rolling replacements, topics, state, rings, singletons and caches keep their guarantees',
   async run(size, report, signal) {
     const plan = PLANS[size]
     await using cluster = createCluster(plan, report)
     if (cluster === undefined) return
     const seed = replayedSeed() ?? randomInt(1e9)
     report.note(`HEARSAY_SEED=${seed} chooses the same victims`)
-    await runFaults(cluster, plan, new Rng(seed), report, signal)
+    // The clients start at once and are each other's seeds, so they can form separate groups at first.
+    await cluster.sharding.disturb({ kind: 'absence' }, () => runFaults(cluster, plan, new Rng(seed), report, signal))
     await deploy(cluster, plan, report, signal)
     const { histories, verdict, state, outcome } = await settle(cluster, size, report, signal)
     const violations = [...checkSafety(state), ...outcome]
     reportVerdict(verdict, size, report)
     reportState(state, violations, size, report)
+    const sharding = await cluster.sharding.judge(size, report)
     report.note(`warnings: ${JSON.stringify(Object.fromEntries(cluster.warnings))}`)
-    if (verdict.violations.length + violations.length > 0)
+    if (verdict.violations.length + violations.length > 0 || sharding === undefined)
       return report.expect(false, `the histories are in ${cluster.folder}`)
     const survivors = cluster.running.map(({ number }) => number)
     await cluster.removeFolder()

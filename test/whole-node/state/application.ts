@@ -59,7 +59,7 @@ export class StateApplication {
 
   /** Opens what the plan asks for. It does not wait for the initial sync. */
   async open({ seed, workload, hasGauges }: Plan): Promise<void> {
-    if (workload === 'messages') return
+    if (workload === 'messages' || workload === 'sharding') return
     const node = this.#node
     const isFull = workload === 'state'
     const random = randomStream(seed, 'types')

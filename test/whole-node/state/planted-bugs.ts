@@ -1,6 +1,7 @@
 import type { HearsayNode, ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
 import type { PlantedBug } from '../cluster.ts'
 import { type Plan, planWith, SECOND } from '../plan.ts'
+import { wrap } from '../wrap.ts'
 
 const STATE = { workload: 'state', nodes: 2 } as const
 const SHORT_JOBS = planWith('short jobs', 0, STATE)
@@ -8,18 +9,6 @@ const CALM: Plan = { ...SHORT_JOBS, faults: [] }
 const GAUGES: Plan = { ...CALM, workload: 'mixed', hasGauges: true }
 const MIXED_JOBS: Plan = { ...SHORT_JOBS, workload: 'mixed' }
 const LIMITS = planWith('limits', 0, { ...STATE, workload: 'mixed' })
-
-type Method = (...args: never[]) => unknown
-
-/** Replaces a method with one that is given the original. */
-function wrap<T extends Record<K, Method>, K extends string>(
-  target: T,
-  method: K,
-  wrapper: (original: T[K], ...args: Parameters<T[K]>) => unknown,
-): void {
-  const original = target[method].bind(target) as T[K]
-  Object.assign(target, { [method]: (...args: Parameters<T[K]>) => wrapper(original, ...args) })
-}
 
 /** Changes each store that is opened from now on. */
 function wrapStores(node: HearsayNode, change: (store: ReplicatedStore) => unknown): void {

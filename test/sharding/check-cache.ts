@@ -1,0 +1,55 @@
+import { entriesOf } from '../support/history-file.ts'
+import { disturbancesIn, type Entry, type ShardingChecker, type ShardingHistory, where } from './history.ts'
+
+/** The defaults that the documentation states. They are not imported, so that a change is noticed. */
+const MAX_STALE_MS = 10_000
+const FAILED_TIMEOUT_MS = 300_000
+/** How long an invalidation may take in a healthy cluster. */
+const PROMPT_MS = 1000
+
+type Read = Entry & { readonly type: 'read' }
+type Invalidation = Entry & { readonly type: 'invalidated' }
+
+/** The checkers of the cache. */
+export const CACHE_CHECKERS: readonly ShardingChecker[] = [
+  {
+    name: 'no stale fill',
+    violations: (history) =>
+      staleReads(history, (read, { client, calledAt }) => {
+        if (client === read.client) return true
+        const isLate = read.calledAt - calledAt > PROMPT_MS + history.slackMs
+        return isLate && disturbancesIn(history, calledAt, read.calledAt).length === 0
+      }),
+  },
+  {
+    name: 'stale reads are bounded',
+    violations: (history) =>
+      staleReads(
+        history,
+        (read, { calledAt }) =>
+          read.calledAt - calledAt > MAX_STALE_MS &&
+          !disturbancesIn(history, calledAt, read.calledAt).some(
+            ({ kind, from, to }) => kind === 'absence' && Math.min(to, read.calledAt) - from > FAILED_TIMEOUT_MS,
+          ),
+      ),
+  },
+]
+
+/** Finds the reads that began after an invalidation, and got a value whose load began before it. */
+function* staleReads(
+  { entries }: ShardingHistory,
+  isForbidden: (read: Read, invalidation: Invalidation) => boolean,
+): Iterable<string> {
+  const byKey = new Map<number, Invalidation[]>()
+  for (const invalidation of entriesOf(entries, 'invalidated')) {
+    for (const key of invalidation.keys) byKey.set(key, [...(byKey.get(key) ?? []), invalidation])
+  }
+  for (const read of entriesOf(entries, 'read')) {
+    const missed = byKey
+      .get(read.key)
+      ?.find((each) => read.loadedAt < each.calledAt && each.calledAt < read.calledAt && isForbidden(read, each))
+    if (missed === undefined) continue
+    const loaded = `${(missed.calledAt - read.loadedAt).toFixed(0)} ms before`
+    yield `${where(read)} read key ${read.key}, which was loaded ${loaded} its invalidation by ${where(missed)}`
+  }
+}
