@@ -207,7 +207,8 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     for (const shard of shards) this.balancer?.pin(shard)
     if (!run(() => ownership.claim(shards))) return false
     // A member that has not seen this claim could not outrank it in a later move.
-    return (await this.#waiters.wait(() => ownership.isConfirmed, { signal }).catch(() => false)) === true
+    const isSettled = (): boolean => ownership.isConfirmed || ownership.self.weight === 0
+    return (await this.#waiters.wait(isSettled, { signal }).catch(() => false)) === true
   }
 
   /** Resumes the work that waits for the ownership to change. */

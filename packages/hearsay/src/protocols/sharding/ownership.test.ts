@@ -26,6 +26,7 @@ function createMember() {
   } as unknown as Env<RingMessage, RingEvent>
   const peers = { neighbors: [OLD, OTHER], instanceOf: Number, nameOf: String, locationOf: () => ({ zone: '' }) }
   const layer = new RingLayer(env, peers as unknown as RingPeers, 'self', MAX_PAUSE_MS)
+  for (const peer of peers.neighbors) layer.onEvent({ type: 'member-joined', member: { peer } } as never)
   const ownership = layer.open('ring', 1, TIMEOUT_MS)
   const advance = (ms: number): void => {
     const end = now + ms
@@ -85,6 +86,16 @@ describe('ownership', () => {
     report('member-gone', OTHER)
     hear(OLD, 2, { members: [{ instance: OTHER, version: 2 }] })
     expect(ownership.serves(SHARD)).toBe(true)
+  })
+
+  it('remembers in a ring that it opens later which members are gone', () => {
+    const { layer, report } = createMember()
+    report('member-joined', UNKNOWN)
+    report('member-gone', UNKNOWN)
+    const later = layer.open('later', 1, TIMEOUT_MS)
+    later.onJoined()
+    for (const peer of [OLD, OTHER]) layer.onMessage(peer, { ...closedStatus('later', 1, 0), ...NEWCOMER })
+    expect(later.isReady).toBe(true)
   })
 
   it('does not serve a shard that it lost and regained while it was waiting', () => {

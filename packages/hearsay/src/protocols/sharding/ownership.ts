@@ -1,4 +1,3 @@
-import { BoundedMap } from '../../base/bounded-map.ts'
 import type { Env, PeerId, TimerId } from '../../core/env.ts'
 import type { MemberLocation, Peers } from '../../core/ports.ts'
 import { type Candidate, candidate, outranks, Placement } from './placement.ts'
@@ -18,7 +17,6 @@ const MAX_POLL_MS = 1000
 /** For this long, a status with a lower version counts as reordered. Later it is accepted, so a false version heals. */
 const REORDER_MS = 1000
 const MAX_GENERATION = 0xffff_ffff
-const MAX_GONE_INSTANCES = 1024
 /** The number of changes of peers that a node remembers while it waits for confirmations. */
 const MAX_HISTORY = 1024
 
@@ -35,6 +33,8 @@ export interface RingContext {
   readonly self: string
   /** Returns a number that is higher than any version that this node has sent. */
   nextVersion(): number
+  /** Returns whether an instance was a peer of this node, and has left or failed. */
+  isGone(instance: number): boolean
 }
 
 /** What this node knows about one peer in one ring. */
@@ -87,7 +87,6 @@ export class Ownership {
   readonly #timeoutMs: number
   readonly #peers = new Map<PeerId, Peer>()
   readonly #byInstance = new Map<number, Peer>()
-  readonly #gone = new BoundedMap<number, true>(MAX_GONE_INSTANCES)
   /** The members that were still missing when the peer that listed them left the ring. They may have its keys. */
   readonly #successors = new Map<PeerId, { missing: readonly MemberVersion[]; readonly deadline: number }>()
   #self: Candidate
@@ -249,7 +248,6 @@ export class Ownership {
     this.#awaitSuccessors(peer, [])
     this.#peers.delete(id)
     this.#byInstance.delete(peer.instance)
-    this.#gone.set(peer.instance, true)
     this.#review()
   }
 
@@ -370,7 +368,7 @@ export class Ownership {
 
   #knows({ instance, version }: MemberVersion): boolean {
     const peer = this.#byInstance.get(instance)
-    return peer === undefined ? this.#gone.has(instance) : peer.version >= version
+    return peer === undefined ? this.#context.isGone(instance) : peer.version >= version
   }
 
   #ownsAny(shards: ReadonlySet<number>): boolean {

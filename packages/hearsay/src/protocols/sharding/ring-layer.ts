@@ -1,9 +1,12 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
 import type { Env, PeerId } from '../../core/env.ts'
 import type { LagEvent } from '../../core/event.ts'
 import type { Layer } from '../../core/layer.ts'
 import type { MemberGoneEvent, MemberJoinedEvent } from '../../core/ports.ts'
 import { closedStatus, Ownership, type RingContext, type RingPeers } from './ownership.ts'
 import { RING_TAGS, type RingEvent, type RingMessage } from './protocol.ts'
+
+const MAX_GONE_INSTANCES = 1024
 
 /** Runs the {@link Ownership} of each ring until its peers know that it has closed, and answers for all other rings. */
 export class RingLayer implements Layer<RingMessage> {
@@ -12,12 +15,14 @@ export class RingLayer implements Layer<RingMessage> {
   readonly #maxPauseMs: number
   readonly #byName = new Map<string, Ownership>()
   readonly #byTimerKey = new Map<number, Ownership>()
+  readonly #instances = new Map<PeerId, number>()
+  readonly #gone = new BoundedMap<number, true>(MAX_GONE_INSTANCES)
   #version = 1
   #lastTimerKey = 0
 
   /** @param maxPauseMs - After a longer pause, peers may have declared this node failed. */
   constructor(env: Env<RingMessage, RingEvent>, peers: RingPeers, self: string, maxPauseMs: number) {
-    this.#context = { env, peers, self, nextVersion: () => ++this.#version }
+    this.#context = { env, peers, self, nextVersion: () => ++this.#version, isGone: (id) => this.#gone.has(id) }
     this.#maxPauseMs = maxPauseMs
   }
 
@@ -61,6 +66,12 @@ export class RingLayer implements Layer<RingMessage> {
   }
 
   onEvent(event: MemberJoinedEvent | MemberGoneEvent | LagEvent): void {
+    if (event.type === 'member-joined')
+      this.#instances.set(event.member.peer, this.#context.peers.instanceOf(event.member.peer) ?? 0)
+    else if (event.type === 'member-gone') {
+      this.#gone.set(this.#instances.get(event.member.peer) ?? 0, true)
+      this.#instances.delete(event.member.peer)
+    }
     for (const ownership of this.#byName.values()) {
       if (event.type === 'member-joined') ownership.onMemberJoined(event.member.peer)
       else if (event.type === 'member-gone') ownership.onMemberGone(event.member.peer)

@@ -10,3 +10,12 @@ it('passes alternating claims to a name on to its holder only once per probe int
   for (const peer of [2, 3, 2, 3, 2, 3] as PeerId[]) swim.onMessage(peer, { ...claim, peer })
   expect(sentWithTag(env.takeSent(), SWIM_TAGS.alive)).toMatchObject([{ to: 1, message: { peer: 2 } }])
 })
+
+it('tells a node that takes the name of a member that has left to outrank it, so that the old leave cannot remove it', () => {
+  const { swim, env } = cluster(3)
+  const claim = { tag: SWIM_TAGS.alive, incarnation: 1, node: 'a', meta: NOTHING, versions: SERF_VERSIONS }
+  swim.onMessage(1 as PeerId, { tag: SWIM_TAGS.dead, incarnation: 5, node: 'a', from: 'a' })
+  env.takeSent()
+  swim.onMessage(9 as PeerId, { ...claim, peer: 9 as PeerId })
+  expect(sentWithTag(env.takeSent(), SWIM_TAGS.dead)).toMatchObject([{ to: 9, message: { node: 'a', incarnation: 5 } }])
+})

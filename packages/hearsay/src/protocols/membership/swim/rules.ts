@@ -93,6 +93,9 @@ export class StateRules {
       emit(this.#context, { type: 'name-conflict', member: table.view(known), claimant: alive.peer })
       return
     }
+    // gossip about the previous holder's departure would otherwise remove the new one too
+    if (moved && !isSelf && alive.incarnation <= table.incarnation(known))
+      this.#notifier.notifyClaimant(known, alive.peer)
     if (isSelf) this.#onAliveSelf(alive)
     else if (alive.incarnation > table.incarnation(known) || moved) this.#accept(known, alive)
     else if (table.state(known) === 'dead')
