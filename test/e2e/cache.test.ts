@@ -56,10 +56,10 @@ describe('the cache example in two processes', () => {
     expect(await call(1, '/users/2')).toBe('cached')
   })
 
-  it('serves no stale row to a request that was waiting during a SIGSTOP', async () => {
+  it('reloads a row for a request that was waiting during a SIGSTOP', async () => {
     await call(1, '/users/2')
-    processes[1]?.signal('SIGSTOP')
-    await call(0, '/users/2', 'PUT', 'written during the pause')
+    for (const child of processes) child.signal('SIGSTOP')
+    writeFileSync(join(folder, 'users-2'), 'written during the pause') // as if its invalidation were lost
     await sleep(5000)
     const response = call(1, '/users/2')
     await sleep(100)

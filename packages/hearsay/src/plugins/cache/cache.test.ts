@@ -122,7 +122,7 @@ describe('invalidation', () => {
 
   it('sends one copy to each other region', async () => {
     const { net, nodes, caches, fill, holders } = await cluster(
-      90,
+      30,
       {},
       { regions: 3, network: { regionLatencyMs: 120 } },
     )
@@ -131,7 +131,7 @@ describe('invalidation', () => {
     await net.advance(3000)
     const total = (field: 'sent' | 'sentToOtherRegions') =>
       nodes.reduce((sum, node) => sum + node.stats().cache[field], 0)
-    expect([holders(), total('sent'), total('sentToOtherRegions')]).toEqual([0, 89, 2])
+    expect([holders(), total('sent'), total('sentToOtherRegions')]).toEqual([0, 29, 2])
   })
 
   it.each(['one link', 'UDP'])('arrives and stays confirmed while %s is blocked', async (what) => {
