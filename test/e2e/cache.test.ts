@@ -12,8 +12,8 @@ const folder = mkdtempSync(join(tmpdir(), 'hearsay-cache-'))
 const processes: TestProcess[] = []
 const printed = (index: number): string[] => processes[index]?.output.trim().split(' ') ?? []
 
-async function call(index: number, path: string, method = 'GET', body: string | null = null): Promise<string> {
-  return (await fetch(`${printed(index)[0]}${path}`, { method, body, headers: { connection: 'close' } })).text()
+async function call(index: number, path: string, init: RequestInit = {}): Promise<string> {
+  return (await fetch(`${printed(index)[0]}${path}`, { ...init, headers: { connection: 'close' } })).text()
 }
 
 async function statsOf(index: number): Promise<CachePluginStats['caches']> {
@@ -39,7 +39,7 @@ describe('the cache example in two processes', () => {
     writeFileSync(join(folder, 'products-1'), 'old')
     const slow = call(1, '/products/1')
     await waitUntil('the load has started', async () => (await statsOf(1))[0]?.loads === 1)
-    await call(0, '/products/1', 'PUT', 'new')
+    await call(0, '/products/1', { method: 'PUT', body: 'new' })
     await slow
     await waitUntil('the invalidation has arrived', async () => (await statsOf(1))[0]?.invalidations === 1)
     expect(await call(1, '/products/1')).toBe('new')
@@ -51,7 +51,7 @@ describe('the cache example in two processes', () => {
       await call(1, `/${table}/2`)
       writeFileSync(join(folder, `${table}-2`), 'changed')
     }
-    await call(0, '/products/', 'DELETE')
+    await call(0, '/products/', { method: 'DELETE' })
     await waitUntil('products are cleared', async () => (await call(1, '/products/2')) === 'changed')
     expect(await call(1, '/users/2')).toBe('cached')
   })

@@ -308,7 +308,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
   ['TopK', a.crdt('top', TopK).value, { add: [required(text('item')), AMOUNT], top: [required(number(1, -1))] }],
   [
     'the cache plugin',
-    { cache: cacheNode.cache },
+    { cache: cacheNode.cache.bind(cacheNode) },
     {
       cache: [
         name('other'),

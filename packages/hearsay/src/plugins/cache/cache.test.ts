@@ -222,7 +222,7 @@ describe('the staleness bound', () => {
       if (end === 'removal') await net.settle(Promise.resolve(nodes[1].remove(nodes[0].name)))
       if (end === 'restart') await net.restart(nodes[0])
       await net.advance(end === 'timeout' ? 45_000 : 20_000)
-      expect(caches.slice(1).map((one) => [one.isConfirmed, one.get('k')])).toEqual(Array(2).fill([true, undefined]))
+      for (const one of caches.slice(1)) expect([one.isConfirmed, one.get('k')]).toEqual([true, undefined])
     },
   )
 
@@ -327,7 +327,7 @@ describe("coalesce: 'cluster'", () => {
     let loads = 0
     const load = () => ((loads += 1), net.sleep(200).then(() => new Date(7)))
     const values = await net.settle(Promise.all(caches.map((one) => one.wrap('k', load))))
-    expect([values, loads]).toEqual([Array(5).fill(new Date(7)), 1])
+    expect([values, loads]).toEqual([caches.map(() => new Date(7)), 1])
     for (const one of caches) one.on('invalidate', () => void one.wrap('k', load))
     await caches[0].invalidate('k')
     await net.advance(1000)

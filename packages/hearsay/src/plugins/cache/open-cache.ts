@@ -201,7 +201,7 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
       .then((loaded) => {
         if (!this.#entries.end(key, load, loaded)) this.#counters.revokedLoads++
         this.#running.delete(fail)
-        resolve(loaded.value)
+        return resolve(loaded.value)
       })
       .catch(fail)
     return result

@@ -133,21 +133,23 @@ export class RedisLevel {
 
   /** Applies the current backlog, after any earlier flush. */
   #flush(isRetry = false): Promise<void> {
-    const flushing = (this.#flushing ?? Promise.resolve()).then(async () => {
-      if (this.#isFailing && !isRetry) return
-      const backlog = this.#backlog.splice(0)
-      for (let start = 0; start < Math.max(backlog.length, Number(isRetry)); start += MAX_ITEMS) {
-        if (await this.#apply(backlog.slice(start, start + MAX_ITEMS))) continue
-        this.#backlog = backlog.concat(this.#backlog)
-        return
-      }
-      if (!isRetry) return
-      this.#isFailing = this.#cancelRetry !== undefined
-      this.#onRecovered(backlog.filter(({ isOwn }) => isOwn))
-      if (this.#backlog.length > 0) void this.#flush(true)
-    })
-    this.#flushing = flushing
-    return flushing
+    this.#flushing = Promise.resolve(this.#flushing).then(() => this.#applyBacklog(isRetry))
+    return this.#flushing
+  }
+
+  async #applyBacklog(isRetry: boolean): Promise<void> {
+    if (this.#isFailing && !isRetry) return
+    const backlog = this.#backlog.splice(0)
+    // A retry makes a call even without a backlog, to find out whether Redis responds.
+    for (let start = 0; start < Math.max(backlog.length, Number(isRetry)); start += MAX_ITEMS) {
+      if (await this.#apply(backlog.slice(start, start + MAX_ITEMS))) continue
+      this.#backlog = backlog.concat(this.#backlog)
+      return
+    }
+    if (!isRetry) return
+    this.#isFailing = this.#cancelRetry !== undefined
+    this.#onRecovered(backlog.filter(({ isOwn }) => isOwn))
+    if (this.#backlog.length > 0) void this.#flush(true)
   }
 
   async #apply(items: readonly Item[]): Promise<boolean> {
