@@ -53,6 +53,7 @@ export {
 export {
   ring,
   type BalanceOptions,
+  type KeyHold,
   type Ring,
   type RingApi,
   type RingChange,

@@ -19,7 +19,7 @@ import { freePorts } from '../../../../../test/support/free-ports.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { HearsayError } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
-import type { RingMember } from '../../plugins/ring/api.ts'
+import type { KeyHold, RingMember } from '../../plugins/ring/api.ts'
 import { ring } from '../../plugins/ring/index.ts'
 import { createNode } from '../create-node.ts'
 import { type ForwardOptions, forwardToOwner } from './index.ts'
@@ -31,14 +31,15 @@ class View extends EventEmitter {
   ownerPort: number | 'self' = 'self'
   held = 0
   asked = 0
+  eviction = new AbortController()
   gate: Promise<void> | undefined
-  async acquire(_key: string, options?: { signal?: AbortSignal }): Promise<(() => void) | undefined> {
+  async acquire(_key: string, options?: { signal?: AbortSignal }): Promise<KeyHold | undefined> {
     this.asked++
     if (this.gate) await Promise.race([this.gate, once(options?.signal as AbortSignal, 'abort')])
     options?.signal?.throwIfAborted()
     if (this.ownerPort !== 'self') return undefined
     this.held++
-    return () => void this.held--
+    return { release: () => void this.held--, signal: this.eviction.signal }
   }
   members(): RingMember[] {
     return [{ member: this.owner(), weight: 1, movedShards: 0 }]
@@ -222,6 +223,13 @@ describe('holding the key', () => {
     expect(owner.view.held).toBe(1)
     response.end()
     await waitUntil('the key is released', () => owner.view.held === 0)
+  })
+
+  it('ends with 502 if the key moves before the handler has finished', async () => {
+    const { owner, request, response } = await started()
+    owner.view.eviction.abort()
+    response.end('saved')
+    expect((await responseTo(request)).statusCode).toBe(502)
   })
 
   it('lasts until the handler has finished if the client disconnects first', async () => {

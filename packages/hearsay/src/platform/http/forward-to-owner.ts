@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { badOption, HearsayError, type HearsayErrorCode } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
 import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import type { KeyHold } from '../../plugins/ring/api.ts'
 import { hasBody, readBudget } from './headers.ts'
 import { holdOrLocate, type Owners, trackMembers } from './next-hop.ts'
 import { relayResponse, sendRequest } from './proxy.ts'
@@ -92,12 +93,14 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
         if (response.socket === null) await new Promise((resolve) => response.once('socket', resolve))
         if (response.destroyed) return
         const result = await route(key, { ring, agent, port, timeoutMs, maxHops, request, response })
-        if (typeof result !== 'function') {
+        if (!('release' in result)) {
           if ('hijack' in reply) reply.hijack()
           return await relayResponse(result, response, timeoutMs)
         }
-        if (response.destroyed) return result()
-        response.once('close', () => void handlerFinished(response).then(result))
+        if (response.destroyed) return result.release()
+        response.once('close', () => void handlerFinished(response).then(result.release))
+        // The handler's later writes do not move with the key, so it must not report success.
+        result.signal.addEventListener('abort', () => response.writableEnded || response.destroy())
       }
     } catch (cause) {
       if (response.destroyed) return // the client has disconnected
@@ -113,8 +116,8 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
   return (request, response, next) => void handle(request, response, next)
 }
 
-/** Resolves with the function that releases the key if this member owns it, and otherwise with the owner's response. */
-async function route(key: string, exchange: Exchange): Promise<(() => void) | IncomingMessage> {
+/** Resolves with a hold on the key if this member owns it, and otherwise with the owner's response. */
+async function route(key: string, exchange: Exchange): Promise<KeyHold | IncomingMessage> {
   const { ring, agent, request, response, maxHops } = exchange
   if (request.readableDidRead && hasBody(request))
     throw new HearsayError('ERR_UNSUPPORTED', 'the body has been read; install forwardToOwner() before any body parser')
@@ -129,7 +132,7 @@ async function route(key: string, exchange: Exchange): Promise<(() => void) | In
   try {
     for (let attempt = 0; ; attempt++) {
       const owner = await holdOrLocate(ring, key, { signal, timeoutMs })
-      if (typeof owner === 'function') return owner
+      if ('release' in owner) return owner
       if (hops >= maxHops)
         throw new HearsayError('ERR_TOO_MANY_HOPS', `members disagree about the owner after ${maxHops} hops`)
       // A request that keeps being passed on waits first, so that the members have time to agree.

@@ -1,6 +1,6 @@
 import { HearsayError } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
-import type { Ring, RingChange, RingMember } from '../../plugins/ring/api.ts'
+import type { KeyHold, Ring, RingChange, RingMember } from '../../plugins/ring/api.ts'
 
 /** The part of a ring that forwarding uses. */
 export type Owners = Pick<Ring, 'acquire' | 'owner' | 'members'> & {
@@ -18,14 +18,14 @@ export function trackMembers(ring: Owners): void {
 }
 
 /**
- * Resolves with the function that releases a key if this member owns it, and otherwise with the member to forward to. A
+ * Resolves with a hold on a key if this member owns it, and otherwise with the member to forward to. A
  * member that has left still gets requests until its server closes, and passes them to any member that it last knew.
  */
 export async function holdOrLocate(
   ring: Owners,
   key: string,
   options: { readonly signal: AbortSignal; readonly timeoutMs: number },
-): Promise<(() => void) | Member> {
+): Promise<KeyHold | Member> {
   try {
     return (await ring.acquire(key, options)) ?? ring.owner(key)
   } catch (error) {

@@ -131,12 +131,12 @@ export interface Ring<Request = unknown, Response = unknown> extends EventEmitte
   request(key: string, request?: Request, options?: RingRequestOptions): Promise<Response>
   /**
    * Keeps a key on this node while you work on it outside of `handle`. If this node is the owner, it waits for the key's
-   * handoff, and resolves with a function that you must call when you have finished. It resolves with `undefined` if
+   * handoff, and resolves with a hold that you must release when you have finished. It resolves with `undefined` if
    * another member owns the key. It is not a lock: any number of callers can hold one key.
    *
    * @throws {HearsayError} `ERR_EMPTY_RING`; `ERR_BUSY`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
-  acquire(key: string, options?: RequestOptions): Promise<(() => void) | undefined>
+  acquire(key: string, options?: RequestOptions): Promise<KeyHold | undefined>
   /**
    * Moves a key to a member, where it stays until it is moved again or the member leaves the ring. The other keys in its
    * shard, 1 in 131,072, move with it. Resolves when the ring's members know of the move; the handoff follows.
@@ -157,6 +157,17 @@ export interface Ring<Request = unknown, Response = unknown> extends EventEmitte
    * @returns The keys that no member took within `timeoutMs` (default: 10000). Their state stays in `state`.
    */
   close(options?: RequestOptions): Promise<{ readonly unconfirmed: readonly string[] }>
+}
+
+/** The result of `ring.acquire()`. */
+export interface KeyHold {
+  /** Lets the key move again. Further calls have no effect. */
+  readonly release: () => void
+  /**
+   * Aborted if the key's state has to move, and the hold is not released within half of `handoffTimeoutMs`. Later changes
+   * to the state are lost, so the work must not report success.
+   */
+  readonly signal: AbortSignal
 }
 
 /** Options for `ring.request()`. `timeoutMs` covers all attempts. */

@@ -112,13 +112,27 @@ describe('ring: handoff', () => {
     const [a, b] = [await cluster.add('a'), await cluster.add('b')]
     const key = keyOwnedBy(a, 'a')
     expect(await b.ring.acquire(key)).toBeUndefined()
-    const release = await a.ring.acquire(key)
+    const hold = await a.ring.acquire(key)
     a.ring.setWeight(0)
     await cluster.net.advance(2000)
     expect([a.ring.owns(key), b.ring.owner(key).name, b.ring.owns(key)]).toEqual([false, 'b', false])
     a.counts.set(key, 7)
-    release?.()
+    hold?.release()
     await cluster.net.settle(b.ring.acquire(key), 100)
+    expect(b.counts.get(key)).toBe(7)
+  })
+
+  it('aborts the signal of a hold that outlasts half of the timeout, and moves the state', async () => {
+    const cluster = new CounterRing()
+    const [a, b] = [await cluster.add('a'), await cluster.add('b')]
+    const key = keyOwnedBy(a, 'a')
+    const hold = await a.ring.acquire(key)
+    a.counts.set(key, 7)
+    a.ring.setWeight(0)
+    await cluster.net.advance(4900)
+    expect(hold?.signal.aborted).toBe(false)
+    await cluster.net.advance(200)
+    expect(hold?.signal.reason).toMatchObject({ code: 'ERR_TIMEOUT' })
     expect(b.counts.get(key)).toBe(7)
   })
 
@@ -126,13 +140,13 @@ describe('ring: handoff', () => {
     const cluster = new CounterRing()
     const [a, b] = [await cluster.add('a'), await cluster.add('b', { maxWaiting: 2 })]
     const key = keyOwnedBy(a, 'a')
-    const release = await a.ring.acquire(key)
+    const hold = await a.ring.acquire(key)
     a.ring.setWeight(0)
     await cluster.net.advance(100)
     const waiting = Promise.all([a.ring.request(key), a.ring.request(key)])
     expect(await cluster.codeOf(a.ring.request(key), 100)).toBe('ERR_BUSY')
     expect(b.node.stats().rings[0]?.waiting).toBe(2)
-    release?.()
+    hold?.release()
     expect(await cluster.net.settle(waiting)).toEqual([1, 2])
   })
 
@@ -218,7 +232,7 @@ describe('ring: handoff', () => {
         const [a, b, c] = [await cluster.add('a', slow), await cluster.add('b', slow), await cluster.add('c', slow)]
         const key = keyOwnedBy(a, 'a')
         await cluster.increment(c, [key])
-        net.setTimeout((await a.ring.acquire(key)) as () => void, 1000)
+        net.setTimeout((await a.ring.acquire(key))?.release as () => void, 1000)
         await net.settle(b.ring.move(key, 'b'))
         await net.advance(atMs)
         const { node, counts } = victim === 'old' ? a : b
@@ -382,12 +396,12 @@ describe('ring: handoff', () => {
     const [a, b] = [await cluster.add('a'), await cluster.add('b')]
     const key = keyOwnedBy(a, 'a')
     await cluster.increment(a, [key])
-    const release = await a.ring.acquire(key)
+    const hold = await a.ring.acquire(key)
     a.ring.setWeight(0)
     await cluster.net.advance(100)
     const requests = Promise.all(Array.from({ length: 10_000 }, () => a.ring.request(key)))
     await cluster.net.until(() => b.node.stats().rings[0]?.waiting === 10_000, 4000, 100)
-    release?.()
+    hold?.release()
     await cluster.net.settle(requests)
     expect(b.counts.get(key)).toBe(10_001)
   })

@@ -9,7 +9,7 @@ import { type Candidate, Placement, SHARD_COUNT, shardOf } from '../../protocols
 import { MAX_CLAIMS } from '../../protocols/sharding/protocol.ts'
 import type { ByteReader } from '../../protocols/state/encoding/byte-reader.ts'
 import type { RequestOptions } from '../rpc/api.ts'
-import type { Ring, RingEvents, RingMember, RingRequestOptions, RingStats } from './api.ts'
+import type { KeyHold, Ring, RingEvents, RingMember, RingRequestOptions, RingStats } from './api.ts'
 import { Balancer } from './balancer.ts'
 import { DEFAULT_TIMEOUT_MS, emptyRing, RingClient } from './client.ts'
 import type { RingContext } from './context.ts'
@@ -114,7 +114,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     return this.#client.request(key, request, options)
   }
 
-  async acquire(key: string, options: RequestOptions = {}): Promise<(() => void) | undefined> {
+  async acquire(key: string, options: RequestOptions = {}): Promise<KeyHold | undefined> {
     const { host, ownership } = this.context
     const { signal, timeoutMs } = checkLimits(options, DEFAULT_TIMEOUT_MS)
     const deadline = host.now() + timeoutMs
@@ -123,7 +123,11 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     const isKnown = await this.#waiters.wait(() => hasOwners() || ownership.isReady, { signal, timeoutMs })
     this.#assertOpen()
     const hold = isKnown && (await this.server.admit(key, { signal, timeoutMs: deadline - host.now() }))
-    if (typeof hold === 'object') return hold.release
+    if (typeof hold === 'object') {
+      const controller = new AbortController()
+      hold.onEvict = (error) => controller.abort(error)
+      return { release: hold.release, signal: controller.signal }
+    }
     if (hold === 'busy')
       throw new HearsayError('ERR_BUSY', `too many requests wait for a handoff in ring "${this.name}"`)
     if (hold !== 'moved')

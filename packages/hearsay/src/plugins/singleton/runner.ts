@@ -2,7 +2,7 @@ import { EventEmitter } from 'events'
 import { errorMessage, HearsayError } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
 import { safely } from '../../node/safely.ts'
-import type { Ring } from '../ring/api.ts'
+import type { KeyHold, Ring } from '../ring/api.ts'
 import { Waiters } from '../ring/waiters.ts'
 import type { RequestOptions } from '../rpc/api.ts'
 import type { Context } from '../shared/context.ts'
@@ -73,13 +73,13 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
     const { host, warn } = this.#context
     for (let backoffMs = MIN_BACKOFF_MS; ; ) {
       await this.#waiters.wait(() => this.#ring.owns(this.name))
-      const release = await this.#claim().catch(() => undefined)
-      if (release === undefined) {
+      const hold = await this.#claim().catch(() => undefined)
+      if (hold === undefined) {
         await this.#waiters.wait(() => false, { timeoutMs: 10 })
         continue
       }
       const startedAt = host.now()
-      const failure = await this.#run().finally(release)
+      const failure = await this.#run().finally(hold.release)
       if (failure === undefined || host.now() - startedAt > MAX_BACKOFF_MS) backoffMs = MIN_BACKOFF_MS
       if (failure === undefined) continue
       const message = `the task of singleton "${this.name}" failed, and restarts in ${backoffMs} ms: ${errorMessage(failure.cause)}`
@@ -90,7 +90,7 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
   }
 
   /** Waits until all members know that the key stays on this node. */
-  async #claim(): Promise<(() => void) | undefined> {
+  async #claim(): Promise<KeyHold | undefined> {
     await this.#ring.move(this.name, this.#context.node.name)
     await this.#ring.ready()
     return this.#ring.acquire(this.name)
