@@ -205,8 +205,9 @@ describe('calls', () => {
       .emitWithAck('who')
       .catch(({ responses }) => responses)
     await net.advance(5)
-    const heal = lost === 'response' ? net.drop('tcp', [b.node], [a.node]) : net.drop('tcp', [a.node], [b.node])
+    const heal = net.drop('tcp', [b.node], [a.node])
     await net.advance(50)
+    if (lost === 'response') net.resetConnections(a.node) // otherwise it still arrives, after b has given up
     net.resetConnections(b.node)
     heal()
     expect((await net.settle(acks)).sort()).toEqual(idsOf(a, b))
