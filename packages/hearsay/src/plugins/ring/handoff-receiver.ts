@@ -50,13 +50,11 @@ export class HandoffReceiver {
     const { key } = state
     if (previous !== undefined) await previous
     if (!ownership.isOwner(shardOf(key)) || this.#sender.isSending(key)) return OUTCOMES.refused
-    const hold = this.#holds.add(key)
-    let isEvicted = false
-    hold.onEvict = () => (isEvicted = true)
+    const hold = this.#holds.add(key, false) // it has its own timeout, and eviction would leave the state behind
     try {
       await withTimeout(host, settings.handoffTimeoutMs, () => this.#write(state, from))
       counters.keysReceived++
-      return isEvicted ? OUTCOMES.refused : OUTCOMES.installed
+      return OUTCOMES.installed
     } catch (error) {
       warn('ERR_HANDOFF_FAILED', `cannot install the state of key "${key}" from ${from}: ${errorMessage(error)}`)
       return OUTCOMES.failed

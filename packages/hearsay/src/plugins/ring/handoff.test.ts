@@ -346,6 +346,24 @@ describe('ring: handoff', () => {
     expect(await net.settle(Promise.all(ownsWhenReady))).toEqual([true, true])
   })
 
+  it('passes a key on only after a slow set has finished, so that no stale copy remains', async () => {
+    const cluster = new CounterRing()
+    const { net } = cluster
+    const a = await cluster.add('a')
+    await cluster.add('b', (counts) => ({
+      state: hooks(counts, { set: (key, count) => net.sleep(7000).then(() => counts.set(key, count)) }),
+    }))
+    await cluster.add('c')
+    const key = keyOwnedBy(a, 'a')
+    await cluster.increment(a, [key])
+    for (const name of ['b', 'c']) {
+      await net.settle(a.ring.move(key, name))
+      await net.advance(100)
+    }
+    expect(await cluster.increment(a, [key])).toEqual([2])
+    expect(holders(cluster, key)).toEqual(['c'])
+  })
+
   it('retries a failed delete, so that no stale copy remains', async () => {
     const cluster = new CounterRing()
     let attempts = 0

@@ -2,6 +2,7 @@ import type { HearsayError } from '../../base/errors.ts'
 
 /** One piece of work on a key. The key does not move until the hold is released or evicted. */
 export interface Hold {
+  readonly isEvictable: boolean
   /** Calling it again has no effect. */
   readonly release: () => void
   /** Called if the key moves although the hold has not been released. */
@@ -26,9 +27,10 @@ export class Holds {
     return this.#byKey.keys()
   }
 
-  add(key: string): Hold {
+  add(key: string, isEvictable = true): Hold {
     const holds = this.#byKey.get(key) ?? new Set<Hold>()
     const hold: Hold = {
+      isEvictable,
       release: () => {
         if (!holds.delete(hold) || holds.size > 0) return
         this.#byKey.delete(key)
@@ -40,7 +42,7 @@ export class Holds {
   }
 
   evict(key: string, error: HearsayError): void {
-    for (const hold of [...(this.#byKey.get(key) ?? [])]) {
+    for (const hold of [...(this.#byKey.get(key) ?? [])].filter(({ isEvictable }) => isEvictable)) {
       hold.onEvict?.(error)
       hold.release()
     }
