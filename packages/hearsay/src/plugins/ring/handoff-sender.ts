@@ -7,6 +7,8 @@ import type { Holds } from './holds.ts'
 import { checkKey, encode, METHODS, writerFor } from './wire.ts'
 
 const MAX_BATCH_BYTES = 1024 * 1024
+/** The number of keys that a scan examines in one turn of the event loop. */
+const KEYS_PER_STEP = 10_000
 /** The backoff after a member has refused a batch or could not be reached, and the delay after a hook has failed. */
 const MIN_BACKOFF_MS = 10
 const MAX_BACKOFF_MS = 500
@@ -29,6 +31,8 @@ export class HandoffSender {
   readonly #onProgress: () => void
   /** The shard of each key that has work or state here, but another owner. */
   readonly #outgoing = new Map<string, number>()
+  /** The number of outgoing keys in each shard. */
+  readonly #keysByShard = new Map<number, number>()
   /** The recipient of each key between `get` and `delete`. It is neither served nor installed, even if owned again. */
   readonly #sending = new Map<string, string>()
   readonly #queues = new Map<string, Set<string>>()
@@ -46,6 +50,11 @@ export class HandoffSender {
     return this.#outgoing
   }
 
+  /** The shards of the outgoing keys. */
+  get shards(): number[] {
+    return [...this.#keysByShard.keys()]
+  }
+
   /** Whether an outgoing key is still being worked on or sent. */
   get isBusy(): boolean {
     return this.#sending.size > 0 || [...this.#holds.keys()].some((key) => this.#outgoing.has(key))
@@ -61,15 +70,22 @@ export class HandoffSender {
     return this.#sending.has(key)
   }
 
-  /** Finds the keys to hand over, after the placement has changed. It throws if the `keys` hook does. */
-  scan(): void {
+  /** Finds the keys to hand over after the placement has changed, in short steps. It throws if the `keys` hook does. */
+  *scan(): Generator<void, void> {
     const { ownership, settings } = this.#ring
+    let count = 0
     for (const queue of this.#queues.values()) queue.clear()
     for (const key of [...(settings.state?.keys() ?? []), ...this.#holds.keys()]) {
+      if (++count % KEYS_PER_STEP === 0) yield
       const shard = shardOf(String(key))
-      if (!ownership.isOwner(shard)) this.#outgoing.set(key, shard)
+      if (ownership.isOwner(shard) || this.#outgoing.has(key)) continue
+      this.#outgoing.set(key, shard)
+      this.#countKeys(shard, 1)
     }
-    for (const key of [...this.#outgoing.keys()]) this.enqueue(key)
+    for (const key of this.#outgoing.keys()) {
+      if (++count % KEYS_PER_STEP === 0) yield
+      this.enqueue(key)
+    }
   }
 
   /** Takes the next step for a key, if it is outgoing. */
@@ -93,7 +109,15 @@ export class HandoffSender {
     for (const cancel of this.#cancelEvictions.values()) cancel()
   }
 
+  #countKeys(shard: number, change: number): void {
+    const count = (this.#keysByShard.get(shard) ?? 0) + change
+    if (count > 0) this.#keysByShard.set(shard, count)
+    else this.#keysByShard.delete(shard)
+  }
+
   #finish(key: string): void {
+    const shard = this.#outgoing.get(key)
+    if (shard !== undefined) this.#countKeys(shard, -1)
     this.#outgoing.delete(key)
     this.#cancelEvictions.get(key)?.()
     this.#cancelEvictions.delete(key)

@@ -161,6 +161,15 @@ describe('ring: handoff', () => {
     expect([a.counts.size, b.counts.size]).toEqual([0, 50_002])
   })
 
+  it('looks through many keys in steps, and still reports all of them if close() is aborted', async () => {
+    const cluster = new CounterRing()
+    const [a] = [await cluster.add('a'), await cluster.add('b', { weight: 0 })]
+    for (const key of keysOf(25_000)) a.counts.set(key, 1)
+    const closed = a.ring.close({ signal: AbortSignal.abort() })
+    expect(a.node.stats().rings[0]?.keysToSend).toBeLessThanOrEqual(10_000)
+    expect((await closed).unconfirmed).toHaveLength(25_000)
+  })
+
   const broken: Record<string, [side: 'old' | 'new', hook: 'get' | 'set', fault: () => unknown]> = {
     'get throws': ['old', 'get', () => JSON.parse('{')],
     'get hangs': ['old', 'get', never],

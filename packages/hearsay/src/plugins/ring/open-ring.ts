@@ -48,6 +48,8 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   #weight: number
   /** The placement for which the outgoing keys were found, and the last `change` was emitted. */
   #scanned = new Placement([])
+  /** The scan that is in progress. Peers get no status until it has ended. */
+  #scan: { readonly placement: Placement; readonly steps: Iterator<void> } | undefined
   #isReadyDue = true
   #isProgressDue = false
   #isLeaving = false
@@ -181,6 +183,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     } catch {
       // aborted or closed: the result says what remains
     }
+    while (this.#scan !== undefined && !this.#isClosed) this.flush()
     return [...this.#sender.outgoing.keys()]
   }
 
@@ -232,13 +235,17 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     const previous = this.#scanned
     if (this.#isClosed) return
     try {
-      if (placement !== previous) this.#sender.scan()
+      if (placement !== previous && this.#scan?.placement !== placement)
+        this.#scan = { placement, steps: this.#sender.scan() }
+      if (this.#scan?.steps.next().done === false) return run(() => ownership.scheduleFlush(0))
+      this.#scan = undefined
     } catch (error) {
+      this.#scan = undefined
       warn('ERR_HANDOFF_FAILED', `cannot list the keys to hand over, and will try again: ${errorMessage(error)}`)
       return run(() => ownership.scheduleFlush(SCAN_RETRY_MS))
     }
     this.#scanned = placement
-    run(() => ownership.flush([...new Set(this.#sender.outgoing.values())]))
+    run(() => ownership.flush(this.#sender.shards))
     if (placement === previous) return
     const [before, after] = [previous.candidates, placement.candidates]
     if (before.length !== after.length || before.some((owner, i) => owner !== after[i])) {
