@@ -77,7 +77,8 @@ export class HandoffSender {
     for (const queue of this.#queues.values()) queue.clear()
     for (const key of [...(settings.state?.keys() ?? []), ...this.#holds.keys()]) {
       if (++count % KEYS_PER_STEP === 0) yield
-      const shard = shardOf(String(key))
+      const untyped: unknown = key // a Map from JavaScript may have other keys, which fail later with a warning
+      const shard = shardOf(String(untyped))
       if (ownership.isOwner(shard) || this.#outgoing.has(key)) continue
       this.#outgoing.set(key, shard)
       this.#countKeys(shard, 1)

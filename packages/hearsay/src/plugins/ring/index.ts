@@ -33,7 +33,8 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
     name: 'ring',
     setup(context) {
       const { node, host, settings: nodeSettings } = context
-      const { handle, request: call } = context.use(rpc())
+      const calls = context.use(rpc())
+      const call = calls.request.bind(calls)
       const quorum = context.use(partition()).partition
       const minSuspicionMs = nodeSettings.swim.suspicionMult * nodeSettings.swim.probeIntervalMs
       const mounted = context.mount(RING_PROTOCOL, (env, peers) => new RingLayer(env, peers, node.name, minSuspicionMs))
@@ -46,7 +47,7 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
         ifClosed: Uint8Array,
         action: (open: OpenRing, reader: ByteReader, request: RequestContext) => Uint8Array | Promise<Uint8Array>,
       ): unknown =>
-        handle(method, (payload, request) => {
+        calls.handle(method, (payload, request) => {
           const reader = new ByteReader(payload)
           const open = rings.get(reader.text('a ring name'))
           return open === undefined ? ifClosed : action(open, reader, request)
@@ -56,7 +57,7 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
       serve(METHODS.claim, Uint8Array.of(0), async (open, reader, request) =>
         Uint8Array.of(Number(await open.onClaim(reader, request))),
       )
-      handle(DESCRIBE_METHOD, () =>
+      calls.handle(DESCRIBE_METHOD, () =>
         encodeStructured(
           [...rings.values()].map((open) => ({ ...open.stats(), claims: open.context.ownership.self.claims })),
         ),
@@ -81,7 +82,7 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
       context.hook('leave', () => {
         isLeaving = true
         const handovers = [...rings.values()].map((open) => open.handOver({}))
-        return handovers.length === 0 ? undefined : Promise.all(handovers).then(() => {})
+        return handovers.length === 0 ? undefined : Promise.all(handovers).then(() => undefined)
       })
       context.hook(
         'drain',

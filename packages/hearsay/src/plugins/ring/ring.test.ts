@@ -21,7 +21,7 @@ describe('ring: owners', () => {
     for (const key of keys.slice(0, 100)) {
       const replicas = gateway.ring.owners(key, 2)
       expect(replicas[0]).toBe(gateway.ring.owner(key))
-      expect(replicas.map(({ zone }) => zone).sort()).toEqual(['z1', 'z2'])
+      expect(replicas.map(({ zone }) => zone ?? '').sort()).toEqual(['z1', 'z2'])
       expect(cluster.live.filter((member) => member.ring.owns(key)).map(({ name }) => name)).toEqual([
         replicas[0]?.name,
       ])

@@ -47,7 +47,7 @@ export class Waiters {
           const result = condition()
           if (result !== false && result !== undefined) finish(() => resolve(result))
         },
-        reject: (error) => finish(() => reject(error as Error)),
+        reject: (error) => finish(() => reject(error)),
       }
       if (signal?.aborted === true) return onAbort()
       this.#waiters.add(waiter)
