@@ -289,6 +289,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     ...{ ring: topic, isOpen: flag, version: uint, weight: float, seen: uint, held: few(uint), wantsReply: flag },
     claims: few(fc.record({ shard: uint, generation: uint })),
     members: few(fc.record({ instance: uint, version: uint })),
+    left: few(uint),
   }),
   of(RING_PROTOCOL, RING_TAGS.load, { ring: topic, load: float }),
   of(HEARTBEAT_PROTOCOL, HEARTBEAT_TAGS.heartbeat, { instanceId: uint, sequence: uint }),

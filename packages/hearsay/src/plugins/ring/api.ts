@@ -155,6 +155,7 @@ export interface Ring<Request = unknown, Response = unknown> extends EventEmitte
    * Hands this node's keys over, and leaves the ring. `node.leave()` does this for all rings.
    *
    * @returns The keys that no member took within `timeoutMs` (default: 10000). Their state stays in `state`.
+   * @throws {HearsayError} `ERR_TIMEOUT` if `state.keys()` kept throwing, so that no key could be handed over.
    */
   close(options?: RequestOptions): Promise<{ readonly unconfirmed: readonly string[] }>
 }

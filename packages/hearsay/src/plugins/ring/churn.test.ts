@@ -5,7 +5,7 @@ import type { Ring, RingOptions } from './api.ts'
 
 describe('ring: churn', () => {
   it.each([0, 2, 3])(
-    'serves a key on one member and keeps its state, with slow gossip, reopened rings and broken connections (seed %i)',
+    'serves a key on one member and keeps its state, with slow gossip, reused names, reopened rings and broken connections (seed %i)',
     async (seed) => {
       const cluster = new CounterRing({ seed, latency: { kind: 'uniform', minMs: 0.2, maxMs: 5 } })
       const { net } = cluster
@@ -24,6 +24,7 @@ describe('ring: churn', () => {
       const anchor = await cluster.add('anchor', optionsFor)
       const rings = new Map<Counter, Ring>([[anchor, anchor.ring]])
       const idle = new Set<Counter>()
+      const freeNames: string[] = []
       const keys = keysOf(20)
       const totals = new Map<string, number>()
       const faults: string[] = []
@@ -43,12 +44,13 @@ describe('ring: churn', () => {
         const member = pick([anchor, ...idle])
         const ring = rings.get(member) as Ring
         if (action === 0) {
-          const joined = await cluster.start(`n${step}`, optionsFor, { join: member.node.address })
+          const joined = await cluster.start(freeNames.pop() ?? `n${step}`, optionsFor, { join: member.node.address })
           rings.set(joined, joined.ring)
           if (rng.next() % 2 === 0) net.addLatency(200, [joined.node], [pick([anchor, ...idle]).node])
           await net.settle(joined.node.ready)
           idle.add(joined)
-        } else if (action === 1 && idle.delete(member)) changes.push(member.node.leave())
+        } else if (action === 1 && idle.delete(member))
+          changes.push(member.node.leave().finally(() => freeNames.push(member.name)))
         else if (action === 2 && idle.delete(member)) {
           const reopen = (): unknown => rings.set(member, member.node.ring('counts', optionsFor(member.counts)))
           changes.push(ring.close().then((result) => (reopen(), idle.add(member), result)))

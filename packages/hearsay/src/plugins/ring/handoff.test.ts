@@ -462,6 +462,19 @@ describe('ring: handoff', () => {
     expect(await cluster.increment(a, [key])).toEqual([4])
   })
 
+  it('does not report a complete handoff if the keys cannot be listed', async () => {
+    const cluster = new CounterRing()
+    let isBroken = false
+    const faulty = (counts: Map<string, number>): object => ({
+      state: hooks(counts, { keys: () => (isBroken ? JSON.parse('{') : counts.keys()) }),
+    })
+    const [a, b] = [await cluster.add('a', faulty), await cluster.add('b', faulty)]
+    isBroken = true
+    const { unconfirmed } = await cluster.net.settle(a.node.leave({ timeoutMs: 1000 }))
+    expect(unconfirmed).toMatchObject([{ kind: 'ring', message: expect.stringContaining('keys() failed') }])
+    expect(await cluster.codeOf(b.ring.close({ timeoutMs: 1000 }))).toBe('ERR_TIMEOUT')
+  })
+
   it('reports the keys of the last member at once, and those that a timeout leaves behind', async () => {
     const cluster = new CounterRing()
     const a = await cluster.add('a')

@@ -141,9 +141,11 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
 /** Completes the handoff of a leaving node, and reports the keys that remain. */
 async function finish(open: OpenRing, { signal, report }: Drain): Promise<void> {
   const keys = await open.handOver({ signal })
-  if (keys.length === 0) return
+  if (keys.length === 0 && open.scanFailure === undefined) return
   const reason = open.stats().owners === 0 ? 'no-peer' : 'timeout'
   const cause = reason === 'no-peer' ? 'no other member owns keys' : 'the leave timed out'
-  const message = `ring "${open.name}" could not hand over ${keys.length} key(s), such as "${keys[0]}", because ${cause}`
+  const problem =
+    open.scanFailure ?? `it could not hand over ${keys.length} key(s), such as "${keys[0]}", because ${cause}`
+  const message = `ring "${open.name}": ${problem}`
   report({ kind: 'ring', name: open.name, reason, isOnDisk: false, message })
 }

@@ -41,6 +41,8 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   readonly server: RingServer
   readonly receiver: HandoffReceiver
   readonly balancer: Balancer | undefined
+  /** Set while the keys to hand over are unknown, because the `keys` hook throws. */
+  scanFailure: string | undefined
   readonly #owner: RingOwner
   readonly #sender: HandoffSender
   readonly #client: RingClient
@@ -157,7 +159,8 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     const limits = checkLimits(options, DEFAULT_LEAVE_TIMEOUT_MS)
     this.#closing ??= this.handOver(limits).then((unconfirmed) => {
       this.stop()
-      return { unconfirmed }
+      if (this.scanFailure === undefined) return { unconfirmed }
+      throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}" has closed, but ${this.scanFailure}`)
     })
     return this.#closing
   }
@@ -238,9 +241,10 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
       if (placement !== previous && this.#scan?.placement !== placement)
         this.#scan = { placement, steps: this.#sender.scan() }
       if (this.#scan?.steps.next().done === false) return run(() => ownership.scheduleFlush(0))
-      this.#scan = undefined
+      this.#scan = this.scanFailure = undefined
     } catch (error) {
       this.#scan = undefined
+      this.scanFailure = `its state could not be handed over, because keys() failed: ${errorMessage(error)}`
       warn('ERR_HANDOFF_FAILED', `cannot list the keys to hand over, and will try again: ${errorMessage(error)}`)
       return run(() => ownership.scheduleFlush(SCAN_RETRY_MS))
     }

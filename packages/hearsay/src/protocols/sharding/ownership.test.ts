@@ -88,6 +88,15 @@ describe('ownership', () => {
     expect(ownership.serves(SHARD)).toBe(true)
   })
 
+  it('stops waiting for an unknown member once a peer has seen it leave', () => {
+    const { ownership, hear, report } = createMember()
+    hear(OLD, 2, NEWCOMER)
+    report('member-gone', OLD)
+    expect(ownership.serves(SHARD)).toBe(false)
+    hear(OTHER, 1, { left: [UNKNOWN] })
+    expect(ownership.serves(SHARD)).toBe(true)
+  })
+
   it('remembers in a ring that it opens later which members are gone', () => {
     const { layer, report } = createMember()
     report('member-joined', UNKNOWN)

@@ -1,3 +1,4 @@
+import type { BoundedMap } from '../../base/bounded-map.ts'
 import type { Env, PeerId, TimerId } from '../../core/env.ts'
 import type { MemberLocation, Peers } from '../../core/ports.ts'
 import { type Candidate, candidate, outranks, Placement } from './placement.ts'
@@ -33,8 +34,10 @@ export interface RingContext {
   readonly self: string
   /** Returns a number that is higher than any version that this node has sent. */
   nextVersion(): number
-  /** Returns whether an instance was a peer of this node, and has left or failed. */
-  isGone(instance: number): boolean
+  /** The instances that this node has seen leave or fail, or that a peer has seen leave. */
+  readonly gone: BoundedMap<number, true>
+  /** The instances that this node has most recently seen leave. */
+  readonly left: BoundedMap<number, true>
 }
 
 /** What this node knows about one peer in one ring. */
@@ -223,6 +226,7 @@ export class Ownership {
         claims: [...this.#self.claims].map(([shard, generation]) => ({ shard, generation })),
         held: heldForPeer,
         members: members.filter((other) => other !== peer).map(({ instance, version }) => ({ instance, version })),
+        left: [...this.#context.left.keys()],
         wantsReply,
       })
     }
@@ -261,6 +265,7 @@ export class Ownership {
     if (isNew || held.size < peer.held.size) peer.deadline = Number.POSITIVE_INFINITY // progress restarts the timeout
     peer.isReplyDue ||= status.wantsReply || (isNew && (status.isOpen || peer.candidate !== undefined))
     peer.seen = status.seen
+    for (const instance of status.left) this.#context.gone.set(instance, true)
     if (status.isOpen) peer.missing = status.members
     else this.#awaitSuccessors(peer, status.members)
     peer.held = held
@@ -368,7 +373,7 @@ export class Ownership {
 
   #knows({ instance, version }: MemberVersion): boolean {
     const peer = this.#byInstance.get(instance)
-    return peer === undefined ? this.#context.isGone(instance) : peer.version >= version
+    return peer === undefined ? this.#context.gone.has(instance) : peer.version >= version
   }
 
   #ownsAny(shards: ReadonlySet<number>): boolean {
@@ -394,6 +399,6 @@ export class Ownership {
 
 /** Returns the status of a member that does not have a ring open. */
 export function closedStatus(ring: string, version: number, seen: number): RingStatus {
-  const nothing = { weight: 0, claims: [], held: [], members: [], wantsReply: false }
+  const nothing = { weight: 0, claims: [], held: [], members: [], left: [], wantsReply: false }
   return { tag: RING_TAGS.status, ring, isOpen: false, version, seen, ...nothing }
 }

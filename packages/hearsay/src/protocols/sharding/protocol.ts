@@ -7,6 +7,8 @@ import { SHARD_COUNT } from './placement.ts'
 export const MAX_WEIGHT = 1_000_000
 /** The maximum number of shards that can be moved to one member. */
 export const MAX_CLAIMS = 1024
+/** The number of departed instances that a status lists. */
+export const MAX_LEFT = 32
 const MAX_MEMBERS = 65_535
 
 /** The tags of the ring messages. */
@@ -37,6 +39,8 @@ export interface RingStatus {
   readonly held: readonly number[]
   /** The other members of the ring that the sender knows, and may have handed keys to. */
   readonly members: readonly MemberVersion[]
+  /** The instances that the sender has most recently seen leave. The receiver may never hear of them otherwise. */
+  readonly left: readonly number[]
   readonly wantsReply: boolean
 }
 
@@ -76,6 +80,7 @@ export const RING_PROTOCOL: Protocol<RingMessage, RingEvent> = {
       seen: UINT,
       held: list(UINT, SHARD_COUNT),
       members: list(record({ instance: UINT, version: UINT }), MAX_MEMBERS),
+      left: list(UINT, MAX_LEFT),
       wantsReply: FLAG,
     }),
     [RING_TAGS.load]: record({ ring: TEXT, load: FLOAT }),

@@ -4,7 +4,7 @@ import type { LagEvent } from '../../core/event.ts'
 import type { Layer } from '../../core/layer.ts'
 import type { MemberGoneEvent, MemberJoinedEvent } from '../../core/ports.ts'
 import { closedStatus, Ownership, type RingContext, type RingPeers } from './ownership.ts'
-import { RING_TAGS, type RingEvent, type RingMessage } from './protocol.ts'
+import { MAX_LEFT, RING_TAGS, type RingEvent, type RingMessage } from './protocol.ts'
 
 const MAX_GONE_INSTANCES = 1024
 
@@ -16,13 +16,13 @@ export class RingLayer implements Layer<RingMessage> {
   readonly #byName = new Map<string, Ownership>()
   readonly #byTimerKey = new Map<number, Ownership>()
   readonly #instances = new Map<PeerId, number>()
-  readonly #gone = new BoundedMap<number, true>(MAX_GONE_INSTANCES)
   #version = 1
   #lastTimerKey = 0
 
   /** @param maxPauseMs - After a longer pause, peers may have declared this node failed. */
   constructor(env: Env<RingMessage, RingEvent>, peers: RingPeers, self: string, maxPauseMs: number) {
-    this.#context = { env, peers, self, nextVersion: () => ++this.#version, isGone: (id) => this.#gone.has(id) }
+    const [gone, left] = [new BoundedMap<number, true>(MAX_GONE_INSTANCES), new BoundedMap<number, true>(MAX_LEFT)]
+    this.#context = { env, peers, self, gone, left, nextVersion: () => ++this.#version }
     this.#maxPauseMs = maxPauseMs
   }
 
@@ -66,11 +66,16 @@ export class RingLayer implements Layer<RingMessage> {
   }
 
   onEvent(event: MemberJoinedEvent | MemberGoneEvent | LagEvent): void {
-    if (event.type === 'member-joined')
-      this.#instances.set(event.member.peer, this.#context.peers.instanceOf(event.member.peer) ?? 0)
-    else if (event.type === 'member-gone') {
-      this.#gone.set(this.#instances.get(event.member.peer) ?? 0, true)
+    const { peers, gone, left } = this.#context
+    if (event.type === 'member-joined') {
+      const instance = peers.instanceOf(event.member.peer) ?? 0
+      this.#instances.set(event.member.peer, instance)
+      left.delete(instance)
+    } else if (event.type === 'member-gone') {
+      const instance = this.#instances.get(event.member.peer) ?? 0
       this.#instances.delete(event.member.peer)
+      gone.set(instance, true)
+      if (event.member.state === 'left') left.set(instance, true)
     }
     for (const ownership of this.#byName.values()) {
       if (event.type === 'member-joined') ownership.onMemberJoined(event.member.peer)

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import { cluster, NOTHING, sentWithTag } from '../../../../../../test/support/swim-fixture.ts'
 import type { PeerId } from '../../../core/env.ts'
+import type { MemberView } from '../../../core/ports.ts'
 import { SWIM_TAGS } from './messages.ts'
 import { SERF_VERSIONS } from './versions.ts'
 
@@ -18,4 +19,19 @@ it('tells a node that takes the name of a member that has left to outrank it, so
   env.takeSent()
   swim.onMessage(9 as PeerId, { ...claim, peer: 9 as PeerId })
   expect(sentWithTag(env.takeSent(), SWIM_TAGS.dead)).toMatchObject([{ to: 9, message: { node: 'a', incarnation: 5 } }])
+})
+
+it('tells a peer that still gossips about a member that has left, but not one that gossips about its successor', () => {
+  const { swim, env } = cluster(3)
+  const { peer, meta } = swim.find('a') as MemberView
+  const stale = { tag: SWIM_TAGS.alive, incarnation: 1, node: 'a', peer, meta, versions: SERF_VERSIONS }
+  const leave = { tag: SWIM_TAGS.dead, incarnation: 1, node: 'a', from: 'a' }
+  const answersTo = (alive: typeof stale): unknown[] => {
+    env.takeSent()
+    swim.onMessage(2 as PeerId, alive)
+    return env.takeSent().flatMap(({ to, message }) => (to === 2 && message.tag === SWIM_TAGS.dead ? [message] : []))
+  }
+  swim.onMessage(peer, leave)
+  expect(answersTo(stale)).toEqual([leave])
+  expect(answersTo({ ...stale, meta: Uint8Array.of(1) })).toEqual([])
 })

@@ -1,3 +1,4 @@
+import { sameBytes } from '../../../base/bytes.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import { aliveSelf, type SwimContext } from './context.ts'
@@ -87,6 +88,21 @@ export class SuspectNotifier {
   notifyRemoved({ node, peer }: Alive, incarnation: number): void {
     const dead: Dead = { tag: SWIM_TAGS.dead, incarnation, node, from: this.#context.node }
     this.#sendTo(peer, dead)
+  }
+
+  /**
+   * Tells a peer that gossips about a member that the member has left. A node that joins during a leave can miss it, and
+   * would otherwise list the member, and reject its successor, until it has declared the member failed.
+   */
+  reportLeave(to: PeerId, { node, peer, meta, incarnation }: Alive): void {
+    const { table, options } = this.#context
+    if (table.alive === table.size || !options.notifySuspects) return // fast path: no member has left
+    const row = table.find(node)
+    if (row === NO_ROW || table.state(row) !== 'left' || table.peer(row) !== peer || to === peer) return
+    if (!sameBytes(table.meta(row), meta) || incarnation > table.incarnation(row) || table.findPeer(to) === NO_ROW)
+      return
+    const leave: Dead = { tag: SWIM_TAGS.dead, incarnation: table.incarnation(row), node, from: node }
+    this.#sendTo(to, leave)
   }
 
   /** Sends a member its own suspect or dead message, if it has one of those states. */

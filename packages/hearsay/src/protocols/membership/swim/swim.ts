@@ -290,6 +290,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         return
       case SWIM_TAGS.alive:
         if (this.#isWithinLimits(from, message)) this.#rules.onAlive(message)
+        this.#notifier.reportLeave(from, message)
         return this.#gossip.wake() // a new member may be able to receive queued broadcasts
       case SWIM_TAGS.ping:
         this.#notifier.onPing(from, message)
