@@ -1,5 +1,13 @@
 import { entriesOf } from '../support/history-file.ts'
-import { disturbancesIn, type Entry, type ShardingChecker, type ShardingHistory, where } from './history.ts'
+import {
+  type Disturbance,
+  disturbancesIn,
+  type Entry,
+  type ShardingChecker,
+  type ShardingHistory,
+  timesOf,
+  where,
+} from './history.ts'
 
 /** The defaults that the documentation states. They are not imported, so that a change is noticed. */
 const MAX_STALE_MS = 10_000
@@ -12,28 +20,28 @@ type Invalidation = Entry & { readonly type: 'invalidated' }
 
 /** The checkers of the cache. */
 export const CACHE_CHECKERS: readonly ShardingChecker[] = [
-  {
-    name: 'no stale fill',
-    violations: (history) =>
-      staleReads(history, (read, { client, calledAt }) => {
-        if (client === read.client) return true
-        const isLate = read.calledAt - calledAt > PROMPT_MS + history.slackMs
-        return isLate && disturbancesIn(history, calledAt, read.calledAt).length === 0
-      }),
-  },
-  {
-    name: 'stale reads are bounded',
-    violations: (history) =>
-      staleReads(
-        history,
-        (read, { calledAt }) =>
-          read.calledAt - calledAt > MAX_STALE_MS &&
-          !disturbancesIn(history, calledAt, read.calledAt).some(
-            ({ kind, from, to }) => kind === 'absence' && Math.min(to, read.calledAt) - from > FAILED_TIMEOUT_MS,
-          ),
-      ),
-  },
+  { name: 'no stale fill', violations: staleFills },
+  { name: 'stale reads are bounded', violations: overdueReads },
 ]
+
+function staleFills(history: ShardingHistory): Iterable<string> {
+  return staleReads(history, (read, { client, calledAt }) => {
+    if (client === read.client) return true
+    const isLate = read.calledAt - calledAt > PROMPT_MS + history.slackMs
+    return isLate && disturbancesIn(history, calledAt, read.calledAt).length === 0
+  })
+}
+
+/** For a node that invalidates before it has joined, the bound counts from its join. */
+function overdueReads(history: ShardingHistory): Iterable<string> {
+  const joins = timesOf(history, 'joined')
+  return staleReads(history, (read, { client, calledAt }) => {
+    const since = Math.max(calledAt, joins.get(client) ?? Number.POSITIVE_INFINITY)
+    const isTooLong = ({ kind, from, to }: Disturbance): boolean =>
+      kind === 'absence' && Math.min(to, read.calledAt) - from > FAILED_TIMEOUT_MS
+    return read.calledAt - since > MAX_STALE_MS && !disturbancesIn(history, calledAt, read.calledAt).some(isTooLong)
+  })
+}
 
 /** Finds the reads that began after an invalidation, and got a value whose load began before it. */
 function* staleReads(

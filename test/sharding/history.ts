@@ -33,7 +33,7 @@ export type Observation =
   | { readonly type: 'invalidated'; readonly keys: readonly number[]; readonly calledAt: number }
   /** `cache.wrap()` was called at `calledAt`, and has returned a value whose load began at `loadedAt`. */
   | { readonly type: 'read'; readonly key: number; readonly calledAt: number; readonly loadedAt: number }
-  | { readonly type: 'leaving' | 'killed' | 'paused' | 'resumed' }
+  | { readonly type: 'joined' | 'leaving' | 'killed' | 'paused' | 'resumed' }
   /** `leave()` has resolved, and has or has not reported the ring as unconfirmed. */
   | { readonly type: 'left'; readonly isConfirmed: boolean }
 
