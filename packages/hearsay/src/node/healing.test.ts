@@ -174,4 +174,15 @@ describe('a node that restarts after a graceful leave', () => {
     nodes.push(await net.restart(leaver))
     await net.until(() => isWhole(nodes), HEAL_MS)
   })
+
+  it('is not cut off when its only seed learns of that leave afterward', async () => {
+    const net = virtualNetwork({ regionLatencyMs: 100 })
+    const [seed, leaver] = (await net.createCluster(4, { region: 'far' })) as [HearsayNode, HearsayNode]
+    await net.settle(leaver.leave())
+    const newcomer = await net.createNode({ region: 'near', join: seed.address })
+    await net.advance(300) // the newcomer has sent its state, and waits for the seed's
+    const successor = await net.replace(leaver, { name: leaver.name, region: 'near', join: newcomer.address })
+    await net.advance(3000)
+    expect(isWhole([seed, newcomer, successor])).toBe(true)
+  })
 })

@@ -105,12 +105,15 @@ export class SuspectNotifier {
     this.#sendTo(to, leave)
   }
 
-  /** Sends a member its own suspect or dead message, if it has one of those states. */
+  /**
+   * Sends a member its own suspect or dead message, unless it is alive. One that is really leaving ignores it, but the
+   * leave may have been that of its predecessor.
+   */
   #sendState(row: Row): void {
     const { table, node: from } = this.#context
     const [node, incarnation, state] = [table.node(row), table.incarnation(row), table.state(row)]
-    if (state !== 'suspect' && state !== 'dead') return
-    const message: Suspect | Dead = { tag: SWIM_TAGS[state], incarnation, node, from }
+    if (state === 'alive') return
+    const message: Suspect | Dead = { tag: SWIM_TAGS[state === 'left' ? 'dead' : state], incarnation, node, from }
     this.#sendTo(table.peer(row), message)
   }
 }
