@@ -78,7 +78,7 @@ export interface ShardingChecker {
   readonly name: string
   /** Whether it judges the snapshots, and holds only once the cluster has recovered. */
   readonly isEventual?: boolean
-  violations(history: ShardingHistory): Iterable<string>
+  readonly violations: (history: ShardingHistory) => Iterable<string>
 }
 
 /** Returns the disturbances that overlap a time span. */

@@ -1,10 +1,12 @@
 import { SHARDING_CHECKERS } from '../../sharding/checkers.ts'
 import type { Disturbance, ShardingHistory } from '../../sharding/history.ts'
-import type { Checker, History, Round } from '../history.ts'
-import { CRASHES, MINUTE, PLANNED_CHANGES } from '../plan.ts'
+import type { Checker, History, Process, Round } from '../history.ts'
+import { CRASHES, MINUTE, PLANNED_CHANGES, SECOND } from '../plan.ts'
 
 /** Promises continue at the end of a virtual millisecond, and timers are rounded. */
 const SLACK_MS = 50
+/** A node that has met no member after this long had only seeds that were gone. */
+const JOIN_MS = 5 * SECOND
 
 /** The checkers of the ring, the singleton and the cache, which also judge real processes. */
 export const SHARDING_RUN_CHECKERS: readonly Checker[] = SHARDING_CHECKERS.map(({ name, isEventual, violations }) => ({
@@ -13,14 +15,26 @@ export const SHARDING_RUN_CHECKERS: readonly Checker[] = SHARDING_CHECKERS.map((
   violations: (history) => (history.sharding.length === 0 ? [] : violations(shardingHistory(history))),
 }))
 
-function shardingHistory({ sharding, rounds, live }: History): ShardingHistory {
+function shardingHistory({ sharding, rounds, live, processes }: History): ShardingHistory {
   const snapshots = live.flatMap(({ view }) => view?.sharding ?? [])
-  return { entries: sharding, disturbances: rounds.flatMap(disturbanceOf), snapshots, slackMs: SLACK_MS }
+  const disturbances = rounds.flatMap((round) => disturbanceOf(round, processes))
+  return { entries: sharding, disturbances, snapshots, slackMs: SLACK_MS }
 }
 
-function disturbanceOf({ faults, startedAt, recoveredAt, neededOperator }: Round): Disturbance[] {
+function isMemberAt({ settledAt, memberEvents, end }: Process, at: number): boolean {
+  const joinedAt = Math.min(settledAt ?? Number.POSITIVE_INFINITY, memberEvents[0]?.at ?? Number.POSITIVE_INFINITY)
+  return joinedAt < at && (end === undefined || end.at > at)
+}
+
+/** Overlapping leaves can stop the whole cluster. The nodes that start meanwhile form a new one. */
+function disturbanceOf(round: Round, processes: readonly Process[]): Disturbance[] {
+  const { faults, startedAt: from, recoveredAt: to = Number.POSITIVE_INFINITY, neededOperator } = round
+  const isLastToLeave = ({ end }: Process): boolean =>
+    end?.how === 'leave' && end.at >= from && end.at <= to && !processes.some((other) => isMemberAt(other, end.at))
+  const foundNoSeed = ({ startedAt, memberEvents, end }: Process): boolean =>
+    startedAt > from && startedAt <= to && (memberEvents[0]?.at ?? end?.at ?? to) - startedAt > JOIN_MS
+  const isSplit = neededOperator || processes.some((process) => isLastToLeave(process) || foundNoSeed(process))
   const unplanned = faults.filter(({ kind }) => !PLANNED_CHANGES.includes(kind))
-  if (unplanned.length === 0 && !neededOperator) return []
-  const kind = neededOperator || unplanned.some((fault) => !CRASHES.includes(fault.kind)) ? 'absence' : 'crash'
-  return [{ kind, from: startedAt, to: recoveredAt ?? Number.POSITIVE_INFINITY }]
+  if (isSplit || unplanned.some(({ kind }) => !CRASHES.includes(kind))) return [{ kind: 'absence', from, to }]
+  return unplanned.length === 0 ? [] : [{ kind: 'crash', from, to }]
 }
