@@ -32,5 +32,6 @@ await counters.ready()
 console.log(`${name} is ready`)
 
 await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')])
-await node.leave() // hands the counts over; the server forwards every request meanwhile
+await counters.drain() // hands the counts over; the server forwards every request meanwhile
 await once(server.close(), 'close')
+await node.leave()

@@ -13,6 +13,7 @@ export {
   type CacheRedis,
   type CacheStats,
   type CacheStore,
+  type CacheGapReason,
   type WrapOptions,
 } from './cache/index.ts'
 export {

@@ -1,6 +1,6 @@
 import { BentoCache, bentostore } from 'bentocache'
 import { memoryDriver } from 'bentocache/drivers/memory'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { HearsayNode } from '../../index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { withHearsayBus } from './index.ts'
@@ -52,6 +52,16 @@ describe('the bentocache bus', () => {
     await net.restart(a, { join: 'b' })
     await net.until(() => b.member('a')?.status === 'alive')
     expect(await read()).toEqual([undefined, undefined])
+  })
+
+  it('warns that a write after the node has left does not reach other members', async () => {
+    const { net, a, writer } = await twoCaches()
+    const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    onTestFinished(() => emitWarning.mockRestore())
+    await writer.get({ key: 'k' }) // bentocache connects on first use
+    await net.settle(a.leave())
+    await writer.delete({ key: 'k' })
+    expect(emitWarning.mock.calls).toEqual([[expect.stringContaining('old values'), 'HearsayWarning', 'ERR_CLOSED']])
   })
 
   it('invalidates what was written before two clusters merged', async () => {

@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { errorMessage, HearsayError } from '../../base/errors.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import type { PubSubApi, Topic } from '../../plugins/pubsub/index.ts'
 import { type Codec, decodeText } from '../../plugins/shared/codec.ts'
@@ -40,6 +40,7 @@ export class BusDriver {
   readonly #topics = new Map<string, Topic<Envelope>>()
   readonly #disconnected = new AbortController()
   #id = ''
+  #hasWarned = false
 
   constructor(node: BusNode, local: LocalCache, hasL2: boolean) {
     this.#node = node
@@ -65,8 +66,13 @@ export class BusDriver {
     try {
       await topic.publish([this.#id, mustClear ? clear : message])
     } catch (error) {
-      if ((error as HearsayError).code !== 'ERR_TOO_LARGE') throw error
-      await topic.publish([this.#id, clear])
+      const { code } = error as HearsayError
+      if (code === 'ERR_TOO_LARGE') return void (await topic.publish([this.#id, clear]))
+      // bentocache swallows the error
+      const warning = `bentocache: other members keep their old values, because ${errorMessage(error)}`
+      if (!this.#hasWarned) process.emitWarning(warning, 'HearsayWarning', code)
+      this.#hasWarned = true
+      throw error
     }
   }
 

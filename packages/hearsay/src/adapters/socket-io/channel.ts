@@ -23,6 +23,8 @@ const FLUSH_INTERVAL_MS = 5
 
 /** A namespace of this server. */
 export interface Receiver {
+  /** The connected clients, by id. */
+  readonly sids: ReadonlyMap<string, unknown>
   /** Runs a command from another server. `response` is present if that server waits for one. */
   onCommand(command: Command, frames: Frame[], response: Response | undefined, from: string): void
 }
@@ -195,7 +197,10 @@ export class Channel {
       this.#servers.forget('gone')
       for (const call of this.#calls.values()) this.#review(call)
     }
-    if (this.#node.isClosed) for (const call of this.#calls.values()) this.#review(call)
+    if (!this.#node.isClosed) return
+    for (const call of this.#calls.values()) this.#review(call)
+    if ([...this.#receivers.values()].some(({ sids }) => sids.size > 0))
+      this.report(new HearsayError('ERR_CLOSED', 'the node has closed, so clients miss events: call io.close() first'))
   }
 
   #onGap(gap: TopicGap): void {

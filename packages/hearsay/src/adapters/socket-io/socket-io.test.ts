@@ -316,6 +316,7 @@ describe('calls', () => {
     await net.settle(a.node.close())
     expect(await net.settle(pending, 100)).toEqual(withCode('ERR_CLOSED'))
     await expect(a.io.fetchSockets()).rejects.toEqual(withCode('ERR_CLOSED'))
+    expect(a.errors.splice(0)).toMatchObject([{ code: 'ERR_CLOSED', message: expect.stringContaining('miss events') }])
     a.io.emit('late')
     await net.advance(1)
     expect([a.client.events, a.errors]).toEqual([[['late']], [withCode('ERR_CLOSED')]])

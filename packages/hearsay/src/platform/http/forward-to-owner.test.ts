@@ -366,6 +366,12 @@ describe('retries and errors', () => {
     expect(await call(owner)).toEqual(failure(503, code))
   })
 
+  it('answers 400 for a key that is too long', async () => {
+    const owner = await site(echo)
+    owner.view.acquire = () => Promise.reject(new HearsayError('ERR_TOO_LARGE', 'no'))
+    expect(await call(owner)).toEqual(failure(400, 'ERR_TOO_LARGE'))
+  })
+
   it('still forwards after its ring has closed', async () => {
     const [entry] = await pair()
     entry.view.emit('change', { members: entry.view.members() })

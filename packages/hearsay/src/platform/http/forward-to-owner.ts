@@ -53,6 +53,7 @@ const MISSING_TAG_ATTEMPTS = 12
 /** Any other code is a 503: the request did not run. */
 const STATUS: Partial<Record<HearsayErrorCode, number>> = {
   ERR_BAD_OPTION: 400,
+  ERR_TOO_LARGE: 400,
   ERR_UNSUPPORTED: 500,
   ERR_MEMBER_LOST: 502,
   ERR_TIMEOUT: 504,

@@ -125,9 +125,16 @@ export interface Cache<T = unknown> extends EventEmitter<CacheEvents>, AsyncDisp
 export interface CacheEvents {
   /** This node or another member has invalidated entries. `target` is the key, prefix or tag, and empty for `all`. */
   invalidate: [invalidation: { readonly scope: 'key' | 'prefix' | 'tag' | 'all'; readonly target: string }]
-  /** This node has dropped all entries, because it may have missed an invalidation. That includes once after joining. */
-  gap: []
+  /**
+   * This node has dropped all entries, because it may have missed an invalidation. `joined` is normal in a node's first
+   * seconds. `unconfirmed` follows a member's failure or a partition, and `suspended` a jump of the wall clock. One cause
+   * can emit several events.
+   */
+  gap: [gap: { readonly reason: CacheGapReason }]
 }
+
+/** Why a cache has dropped its entries. */
+export type CacheGapReason = 'joined' | 'unconfirmed' | 'suspended'
 
 /** One cache in `node.stats().cache.caches`: counters since it was opened. */
 export interface CacheStats {

@@ -211,6 +211,8 @@ describe('the staleness bound', () => {
     async (end) => {
       const { net, nodes, caches, fill } = await cluster(3, {}, { failedTimeoutMs: 60_000 })
       await fill()
+      const reasons = new Set<string>()
+      caches[1].on('gap', ({ reason }) => reasons.add(reason))
       await caches[0].invalidate('k') // never sent
       if (end === 'crash') net.crash(nodes[0])
       else {
@@ -223,6 +225,7 @@ describe('the staleness bound', () => {
       if (end === 'restart') await net.restart(nodes[0])
       await net.advance(end === 'timeout' ? 45_000 : 20_000)
       for (const one of caches.slice(1)) expect([one.isConfirmed, one.get('k')]).toEqual([true, undefined])
+      expect([...reasons]).toEqual(['unconfirmed'])
     },
   )
 

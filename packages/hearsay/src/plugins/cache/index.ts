@@ -5,7 +5,7 @@ import type { Plugin } from '../../node/plugin.ts'
 import { INVALIDATION_PROTOCOL, Invalidations } from '../../protocols/dissemination/invalidation/index.ts'
 import { ring } from '../ring/index.ts'
 import { DrainState } from '../shared/drain-state.ts'
-import type { Cache, CacheApi, CacheOptions, CachePluginOptions, CachePluginStats } from './api.ts'
+import type { Cache, CacheApi, CacheOptions, CachePluginOptions, CachePluginStats, CacheGapReason } from './api.ts'
 import { type CacheControl, type CacheOwner, OpenCache } from './open-cache.ts'
 import { checkCacheOptions, checkDuration } from './options.ts'
 
@@ -49,10 +49,10 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
       const isolated = new Set<string>()
       let clockOffset = host.wallClock() - clock()
 
-      const onGap = (isFirst: boolean): void => {
-        for (const open of caches.values()) open.onGap(isFirst)
+      const onGap = (reason: CacheGapReason): void => {
+        for (const open of caches.values()) open.onGap(reason)
       }
-      mounted.on('gap', ({ isFirst }) => onGap(isFirst))
+      mounted.on('gap', ({ isFirst }) => onGap(isFirst ? 'joined' : 'unconfirmed'))
       mounted.on('invalidated', ({ items }) => {
         for (const [name, open] of caches) open.onInvalidated(items.filter((item) => item.cache === name))
       })
@@ -104,7 +104,7 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
           clockOffset = host.wallClock() - now
           if (clockOffset - previous > SUSPEND_MS) {
             layer.watermark.time = Number.NEGATIVE_INFINITY
-            onGap(true)
+            onGap('suspended')
           }
           return now
         },

@@ -7,7 +7,7 @@ import type { RingApi } from '../ring/api.ts'
 import { type Codec, encodeValue, resolveCodec } from '../shared/codec.ts'
 import { type Context, warnOfCallback } from '../shared/context.ts'
 import { Operation } from '../shared/pending-operations.ts'
-import type { Cache, CacheEvents, CacheLoader, CacheOptions, CacheStats, WrapOptions } from './api.ts'
+import type { Cache, CacheEvents, CacheLoader, CacheOptions, CacheStats, CacheGapReason, WrapOptions } from './api.ts'
 import { withDeadline } from './deadline.ts'
 import { Entries, type Load, type Loaded } from './entries.ts'
 import { Leases } from './leases.ts'
@@ -39,7 +39,7 @@ export interface CacheOwner {
 /** The plugin's side of an open cache. */
 export interface CacheControl {
   onInvalidated(items: readonly Invalidation[]): void
-  onGap(isFirst: boolean): void
+  onGap(reason: CacheGapReason): void
   stats(): CacheStats
   close(): Promise<void>
 }
@@ -75,11 +75,11 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
       if (missing.length > 0) void this.#redis?.invalidate(missing, false)
       this.#apply(items)
     },
-    onGap: (isFirst) => {
-      if (!isFirst) void this.#redis?.invalidate(EVERYTHING, false)
+    onGap: (reason) => {
+      if (reason === 'unconfirmed') void this.#redis?.invalidate(EVERYTHING, false)
       this.#counters.gaps++
       this.#drop(EVERYTHING)
-      safely(() => this.emit('gap'))
+      safely(() => this.emit('gap', { reason }))
     },
     stats: () => ({
       name: this.name,

@@ -42,7 +42,7 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   readonly merge?: ((local: State, received: State, key: string) => State) | undefined
   /** This node's share of the keys relative to other members, from 0 to 1,000,000. With 0 it only sends requests. Default: 1. */
   readonly weight?: number | undefined
-  /** This node owns keys only while it has all of these tags. Otherwise it only sends requests. Default: none. */
+  /** This node owns keys only while `node.tags` has all of these tags. Otherwise it only sends requests. Default: none. */
   readonly tags?: Readonly<Record<string, string>> | undefined
   /** This node owns keys only while it has a quorum. It requires the node's `partition` option. Default: `false`. */
   readonly requireQuorum?: boolean | undefined
@@ -134,7 +134,8 @@ export interface Ring<Request = unknown, Response = unknown> extends EventEmitte
    * handoff, and resolves with a hold that you must release when you have finished. It resolves with `undefined` if
    * another member owns the key. It is not a lock: any number of callers can hold one key.
    *
-   * @throws {HearsayError} `ERR_EMPTY_RING`; `ERR_BUSY`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @param key - At most 1,024 bytes of UTF-8.
+   * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_EMPTY_RING`; `ERR_BUSY`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
   acquire(key: string, options?: RequestOptions): Promise<KeyHold | undefined>
   /**
@@ -152,11 +153,14 @@ export interface Ring<Request = unknown, Response = unknown> extends EventEmitte
    */
   setWeight(weight: number): void
   /**
-   * Hands this node's keys over, and leaves the ring. `node.leave()` does this for all rings.
+   * Hands this node's keys over for good. The node stays in the ring to send requests, so that it can finish its other
+   * work. `node.leave()` drains all rings.
    *
    * @returns The keys that no member took within `timeoutMs` (default: 10000). Their state stays in `state`.
    * @throws {HearsayError} `ERR_TIMEOUT` if `state.keys()` kept throwing, so that no key could be handed over.
    */
+  drain(options?: RequestOptions): Promise<{ readonly unconfirmed: readonly string[] }>
+  /** Calls {@link drain}, and then leaves the ring. `node.ring()` can join it again. */
   close(options?: RequestOptions): Promise<{ readonly unconfirmed: readonly string[] }>
 }
 

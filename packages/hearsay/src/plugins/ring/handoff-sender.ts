@@ -4,7 +4,7 @@ import type { RingState } from './api.ts'
 import type { RingContext } from './context.ts'
 import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin, withTimeout } from './handoff.ts'
 import type { Holds } from './holds.ts'
-import { checkKey, encode, METHODS, writerFor } from './wire.ts'
+import { checkWellFormed, encode, METHODS, writerFor } from './wire.ts'
 
 const MAX_BATCH_BYTES = 1024 * 1024
 /** The number of keys that a scan examines in one turn of the event loop. */
@@ -193,7 +193,7 @@ export class HandoffSender {
     try {
       const value = await read
       if (value !== undefined) {
-        checkKey(key)
+        checkWellFormed(key)
         const entry = { key, bytes: encode(settings.codec, value, 'state') }
         outcome = await this.#addTo(batch, entry)
         if (outcome === OUTCOMES.pending) [outcome] = await this.#send(owner, [entry])
@@ -217,8 +217,9 @@ export class HandoffSender {
   }
 
   async #addTo(batch: Batch, entry: KeyState): Promise<number | undefined> {
-    if (batch.isSent || batch.bytes + entry.bytes.length > MAX_BATCH_BYTES) return OUTCOMES.pending
-    batch.bytes += entry.bytes.length
+    const bytes = entry.key.length + entry.bytes.length
+    if (batch.isSent || batch.bytes + bytes > MAX_BATCH_BYTES) return OUTCOMES.pending
+    batch.bytes += bytes
     const index = batch.states.push(entry) - 1
     return (await batch.outcomes)[index]
   }

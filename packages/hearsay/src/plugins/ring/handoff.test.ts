@@ -462,6 +462,19 @@ describe('ring: handoff', () => {
     expect(await cluster.increment(a, [key])).toEqual([4])
   })
 
+  it('drains a member, which can still send requests, and moves a key that is too long for a request', async () => {
+    const cluster = new CounterRing()
+    const [a, b] = [await cluster.add('a'), await cluster.add('b', { weight: 0 })]
+    const long = 'x'.repeat(2000)
+    expect(await cluster.codeOf(a.ring.acquire(long))).toBe('ERR_TOO_LARGE')
+    a.counts.set(long, 1).set('key', 1)
+    b.ring.setWeight(1)
+    await cluster.net.advance(100)
+    expect(await cluster.net.settle(a.ring.drain(), 1000)).toEqual({ unconfirmed: [] })
+    expect([a.counts.size, b.counts.size]).toEqual([0, 2])
+    expect(await cluster.increment(a, ['key'])).toEqual([2])
+  })
+
   it('does not report a complete handoff if the keys cannot be listed', async () => {
     const cluster = new CounterRing()
     let isBroken = false

@@ -19,7 +19,7 @@ import { Holds } from './holds.ts'
 import { checkCount, checkWeight } from './options.ts'
 import { RingServer } from './server.ts'
 import { Waiters, type WaitOptions } from './waiters.ts'
-import { METHODS, writerFor } from './wire.ts'
+import { checkKey, METHODS, writerFor } from './wire.ts'
 
 /** How long a leaving member waits for its peers to learn that they must send their requests elsewhere. */
 const ANNOUNCE_MS = 1000
@@ -123,7 +123,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     const { signal, timeoutMs } = checkLimits(options, DEFAULT_TIMEOUT_MS)
     const deadline = host.now() + timeoutMs
     const hasOwners = (): boolean => ownership.placement.candidates.length > 0
-    checkString('a key', key)
+    checkKey(key)
     const isKnown = await this.#waiters.wait(() => hasOwners() || ownership.isReady, { signal, timeoutMs })
     this.#assertOpen()
     const hold = isKnown && (await this.server.admit(key, { signal, timeoutMs: deadline - host.now() }))
@@ -155,13 +155,16 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     this.updateWeight()
   }
 
-  async close(options: RequestOptions = {}): Promise<{ unconfirmed: string[] }> {
+  async drain(options: RequestOptions = {}): Promise<{ unconfirmed: string[] }> {
     const limits = checkLimits(options, DEFAULT_LEAVE_TIMEOUT_MS)
-    this.#closing ??= this.handOver(limits).then((unconfirmed) => {
-      this.stop()
-      if (this.scanFailure === undefined) return { unconfirmed }
-      throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}" has closed, but ${this.scanFailure}`)
-    })
+    const unconfirmed = await this.handOver(limits)
+    if (this.scanFailure === undefined) return { unconfirmed }
+    throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": ${this.scanFailure}`)
+  }
+
+  async close(options: RequestOptions = {}): Promise<{ unconfirmed: string[] }> {
+    checkLimits(options, DEFAULT_LEAVE_TIMEOUT_MS)
+    this.#closing ??= this.drain(options).finally(() => this.stop())
     return this.#closing
   }
 

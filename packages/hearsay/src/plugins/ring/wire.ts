@@ -23,10 +23,15 @@ export function writerFor(ring: string): ByteWriter {
   return writer
 }
 
-/** @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE`, if the key cannot be sent. */
-export function checkKey(key: string): void {
+/** @throws {HearsayError} `ERR_BAD_OPTION` if the key would not arrive unchanged. */
+export function checkWellFormed(key: string): void {
   if (hasLoneSurrogate(checkString('a key', key)))
     throw badOption('the key contains half of a surrogate pair, which UTF-8 cannot encode')
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE` */
+export function checkKey(key: string): void {
+  checkWellFormed(key)
   if (3 * key.length <= MAX_KEY_BYTES || utf8Length(key) <= MAX_KEY_BYTES) return
   throw new HearsayError('ERR_TOO_LARGE', `a key has ${utf8Length(key)} bytes, but the limit is ${MAX_KEY_BYTES}`)
 }

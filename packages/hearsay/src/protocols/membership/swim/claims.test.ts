@@ -35,3 +35,12 @@ it('tells a peer that still gossips about a member that has left, but not one th
   expect(answersTo(stale)).toEqual([leave])
   expect(answersTo({ ...stale, meta: Uint8Array.of(1) })).toEqual([])
 })
+
+it('lets a member that is listed as left refute that when it sends a ping', () => {
+  const { swim, env } = cluster(3)
+  const { peer } = swim.find('a') as MemberView
+  swim.onMessage(2 as PeerId, { tag: SWIM_TAGS.dead, incarnation: 1, node: 'a', from: 'a' })
+  env.takeSent()
+  swim.onMessage(peer, { tag: SWIM_TAGS.ping, sequence: 1, node: swim.node, source: peer, sourceNode: 'a' })
+  expect(env.takeSent()[0]).toMatchObject({ to: peer, message: { tag: SWIM_TAGS.dead, node: 'a', incarnation: 1 } })
+})
