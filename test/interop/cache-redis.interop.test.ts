@@ -93,6 +93,19 @@ describe('a cache with Redis as its second level', () => {
     expect(nodes[0]?.stats().cache.caches[0]?.redisErrors).toBeGreaterThan(0)
   })
 
+  it('reports the invalidations that Redis has missed when a cache closes or its node leaves', async ({ client }) => {
+    const { net, nodes, a, b, hanging, settle } = await setUp(client)
+    const warnings: string[] = []
+    nodes[1]?.on('warning', ({ code }) => warnings.push(code))
+    hanging.add(0).add(1).add(2)
+    await settle(a.invalidate('user:1'))
+    await settle(b.invalidate('user:2'))
+    await settle(b.close())
+    expect(warnings).toContain('ERR_UNCONFIRMED')
+    const left = await net.settle(Promise.resolve(nodes[0]?.leave()))
+    expect(left?.unconfirmed).toMatchObject([{ kind: 'cache', message: expect.stringContaining('Redis has missed') }])
+  })
+
   it('is cleared after a member has crashed with an invalidation unsent', async ({ client }) => {
     const { net, nodes, a, b, hanging, advance, read } = await setUp(client)
     await read(a, 'old')

@@ -15,6 +15,11 @@ export interface Host {
   now(): number
   /** Returns a monotonic time in milliseconds that also advances while a handler runs, for time budgets. */
   elapsed(): number
+  /**
+   * Passes a pause that has just ended to the layers, as a `lag` event. Otherwise they learn of it with the next input or
+   * timer, which is too late for a decision that the application asks for now.
+   */
+  reportLag(): void
   /** Returns a random uint32. Not for secrets: use `crypto.randomBytes`. */
   random(): number
   /**

@@ -14,7 +14,7 @@ type Phase = (typeof PHASES)[number]
 interface Hook {
   readonly plugin: string
   readonly phase: Phase
-  readonly action: (drain?: Drain) => void | Promise<void>
+  readonly action: (argument?: Partial<Drain>) => void | Promise<void>
 }
 
 /** How long the `close` hooks may take together. */
@@ -76,7 +76,10 @@ export class PluginRegistry {
     const cancelTimeout = host.schedule(timeoutMs, abort)
     if (signal?.aborted === true) abort()
     signal?.addEventListener('abort', abort)
-    await this.#runInReverse('leave', timeoutMs / 2)
+    const wrapUp = new AbortController()
+    const cancelWrapUp = host.schedule(0.4 * timeoutMs, () => wrapUp.abort())
+    await this.#runInReverse('leave', timeoutMs / 2, wrapUp.signal)
+    cancelWrapUp()
     const unconfirmed: UnconfirmedState[] = []
     const report = (state: UnconfirmedState): void => {
       unconfirmed.push(state)
@@ -112,12 +115,12 @@ export class PluginRegistry {
   }
 
   /** A hook that fails or is too slow causes a warning. */
-  async #runInReverse(phase: Phase, timeoutMs: number): Promise<void> {
+  async #runInReverse(phase: Phase, timeoutMs: number, signal?: AbortSignal): Promise<void> {
     const { host, warn } = this.#shared
     const deadline = host.now() + timeoutMs
     for (const hook of this.#hooks.filter((other) => other.phase === phase).reverse()) {
       try {
-        const result = hook.action()
+        const result = hook.action(signal && { signal })
         if (result !== undefined) await withTimeout(host, result, deadline - host.now())
       } catch (error) {
         warn(hookWarning(hook, error))

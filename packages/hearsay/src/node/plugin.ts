@@ -118,7 +118,8 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
    *
    * - `start`: the layers have started, and `createNode` has not resolved yet. A rejection makes it fail.
    * - `leave`: `leave()` was called, and the cluster has not been told yet. Make your last writes here. The node waits
-   *   for half of the leave's timeout at most, which is 5 seconds by default.
+   *   for half of the leave's timeout at most, which is 5 seconds by default. The hook's `signal` is aborted a fifth of
+   *   that time earlier: a hook that can continue in `drain` should then return.
    * - `drain`: the `leave` hooks have run. Hand your state over to peers, and report what they did not confirm. The
    *   `drain` hooks of all plugins run concurrently, until the leave's timeout.
    * - `closing`: the network is about to close, with or without a leave. Send what you have buffered. The node does not
@@ -128,6 +129,8 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
    * `leave` and `close` hooks are called in reverse order, so a plugin's hook runs before those of the plugins it uses.
    */
   hook(phase: 'start' | 'leave' | 'closing' | 'close', action: () => void | Promise<void>): void
+  /** Registers a `leave` hook that uses its signal. */
+  hook(phase: 'leave', action: (leave: Pick<Drain, 'signal'>) => void | Promise<void>): void
   /** Registers a `drain` hook, as described above. */
   hook(phase: 'drain', action: (drain: Drain) => void | Promise<void>): void
   /** Emits an event on the node. An exception in a listener does not reach the caller. */

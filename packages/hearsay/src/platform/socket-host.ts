@@ -63,6 +63,10 @@ export class SocketHost implements NodeHost {
     return performance.now()
   }
 
+  reportLag(): void {
+    this.#driver.handleInput(() => {})
+  }
+
   random(): number {
     return this.#rng.next()
   }

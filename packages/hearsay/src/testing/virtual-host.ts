@@ -164,6 +164,10 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
     return Math.max(this.#sim.now, this.#busyUntil)
   }
 
+  reportLag(): void {
+    if (this.#unreportedMs > 0) this.#onLag(this.#unreportedMs)
+  }
+
   random(): number {
     return this.#env.random()
   }

@@ -54,6 +54,18 @@ describe('the bentocache bus', () => {
     expect(await read()).toEqual([undefined, undefined])
   })
 
+  it('clears L1 when a member restarts before it is declared failed, but not when its tags change', async () => {
+    const { net, a, b, writer, read } = await twoCaches()
+    await writer.get({ key: 'k' }) // bentocache connects on first use
+    b.on('fail', () => expect.unreachable())
+    a.setTags({ version: '2' })
+    await net.advance(1000)
+    expect(await read()).toEqual(['old', 'old'])
+    await net.restart(a, { join: 'b' })
+    await net.advance(1000)
+    expect(await read()).toEqual([undefined, undefined])
+  })
+
   it('warns that a write after the node has left does not reach other members', async () => {
     const { net, a, writer } = await twoCaches()
     const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})

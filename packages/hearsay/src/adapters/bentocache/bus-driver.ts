@@ -4,7 +4,7 @@ import type { PubSubApi, Topic } from '../../plugins/pubsub/index.ts'
 import { type Codec, decodeText } from '../../plugins/shared/codec.ts'
 
 /** The parts of a node that the bus uses. */
-export type BusNode = Pick<BaseNode, 'events'> & Pick<PubSubApi, 'topic'>
+export type BusNode = Pick<BaseNode, 'events' | 'members'> & Pick<PubSubApi, 'topic'>
 
 /** A store's L1 driver. Clearing it also clears its namespaces. */
 export interface LocalCache {
@@ -99,10 +99,17 @@ export class BusDriver {
   /** A publisher that stops while it is cut off may leave no trace of its messages, and then causes no gap. */
   async #watchMembers(): Promise<void> {
     const failed = new Set<string>()
+    const instances = new Map(this.#node.members().map(({ name, instance }) => [name, instance]))
     const { signal } = this.#disconnected
-    for await (const event of this.#node.events({ types: ['fail', 'join', 'reap'], signal })) {
-      if (event.type === 'fail') failed.add(event.member.name)
-      else if ('member' in event && !failed.delete(event.member.name)) continue
+    for await (const event of this.#node.events({ types: ['fail', 'join', 'update', 'reap'], signal })) {
+      if ('member' in event) {
+        const { name, instance } = event.member
+        const hasRestarted = event.type === 'update' && instances.get(name) !== instance
+        if (event.type === 'reap') instances.delete(name)
+        else instances.set(name, instance)
+        if (event.type === 'fail') failed.add(name)
+        else if (!failed.delete(name) && !hasRestarted) continue
+      }
       this.#local.clear()
     }
   }

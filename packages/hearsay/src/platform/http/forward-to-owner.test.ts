@@ -205,6 +205,16 @@ describe('forwarding', () => {
     await once(request.end(Buffer.alloc(16 << 20)), 'finish')
     expect([response.statusCode, await text(response)]).toEqual([413, 'too large'])
   })
+
+  it('relays a rejection from an owner that closes the connection during the upload', async () => {
+    const [entry] = await pair((request, response) => {
+      response.writeHead(413, { connection: 'close' }).end('too large', () => request.socket.resetAndDestroy())
+    })
+    for (let i = 0; i < 5; i++) {
+      const request = open(entry, { method: 'POST', headers: { connection: 'keep-alive' } }).end(Buffer.alloc(5e6))
+      expect((await responseTo(request)).statusCode).toBe(413)
+    }
+  })
 })
 
 describe('holding the key', () => {
@@ -242,11 +252,14 @@ describe('holding the key', () => {
     await waitUntil('the key is released', () => owner.view.held === 0, { timeoutMs: 3000 })
   })
 
-  it('ends when the client leaves an endless response', async () => {
+  it('lasts a while, but not for ever, if the client leaves an endless response', async () => {
     const { owner, request, response } = await started()
     response.write('event')
     ;(await responseTo(request)).destroy()
-    await waitUntil('the key is released', () => owner.view.held === 0, { timeoutMs: 3000 })
+    await once(response, 'close')
+    await sleep(60)
+    expect(owner.view.held).toBe(1)
+    await waitUntil('the key is released', () => owner.view.held === 0)
   })
 
   it('ends for pipelined requests whose client disconnects', async () => {
@@ -255,7 +268,7 @@ describe('holding the key', () => {
     socket.write('GET / HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(3))
     await once(socket, 'data')
     socket.destroy()
-    await waitUntil('the key is released', () => owner.view.held === 0, { timeoutMs: 3000 })
+    await waitUntil('the key is released', () => owner.view.held === 0)
   })
 
   it('does not start for a client that disconnects during the handoff', async () => {

@@ -1,4 +1,4 @@
-import { Agent, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { badOption, HearsayError, type HearsayErrorCode } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
@@ -6,7 +6,7 @@ import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
 import type { KeyHold } from '../../plugins/ring/api.ts'
 import { hasBody, readBudget } from './headers.ts'
 import { holdOrLocate, type Owners, trackMembers } from './next-hop.ts'
-import { relayResponse, sendRequest } from './proxy.ts'
+import { ProxyAgent, relayResponse, sendRequest } from './proxy.ts'
 
 /** Options for {@link forwardToOwner}. `Request` is the request type of your framework. */
 export interface ForwardOptions<Request = IncomingMessage> {
@@ -35,7 +35,7 @@ export type ForwardMiddleware<Request = IncomingMessage> = (
 /** One request, and the settings that apply to it. */
 interface Exchange {
   readonly ring: Owners
-  readonly agent: Agent
+  readonly agent: ProxyAgent
   readonly port: number | string
   readonly timeoutMs: number
   readonly maxHops: number
@@ -82,7 +82,7 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
   checkArguments(ring, options)
   trackMembers(ring)
   const { key: keyOf, port = 'http', timeoutMs = 30_000, maxHops = 16, onError } = options
-  const agent = new Agent({ keepAlive: true, timeout: IDLE_CONNECTION_MS })
+  const agent = new ProxyAgent({ keepAlive: true, timeout: IDLE_CONNECTION_MS })
 
   const handle = async (...[incoming, reply, next]: Parameters<ForwardMiddleware<Request>>): Promise<void> => {
     const response = 'hijack' in reply ? reply.raw : reply
@@ -160,7 +160,7 @@ async function route(key: string, exchange: Exchange): Promise<KeyHold | Incomin
 
 /** A handler whose client has disconnected may still change the key's state. No event reports its call of `end()`. */
 async function handlerFinished(response: ServerResponse): Promise<void> {
-  for (let waitedMs = 0; !response.headersSent && !response.writableEnded && waitedMs < ABORT_GRACE_MS; waitedMs += 50)
+  for (let waitedMs = 0; !response.writableEnded && waitedMs < ABORT_GRACE_MS; waitedMs += 50)
     await sleep(50, undefined, { ref: false })
 }
 

@@ -1,10 +1,5 @@
-import {
-  type Agent,
-  type ClientRequest,
-  type IncomingMessage,
-  request as httpRequest,
-  type ServerResponse,
-} from 'node:http'
+import { Agent, type ClientRequest, type IncomingMessage, request as httpRequest, type ServerResponse } from 'node:http'
+import { Socket, type TcpNetConnectOpts } from 'node:net'
 import { finished } from 'node:stream/promises'
 import { HearsayError } from '../../base/errors.ts'
 import { type Budget, endToEnd, hasBody, requestHeaders } from './headers.ts'
@@ -89,4 +84,31 @@ function whenConnected(upstream: ClientRequest, send: () => void): void {
 
 function lost(cause: unknown): HearsayError {
   return new HearsayError('ERR_MEMBER_LOST', 'the connection to the owner was lost', { cause })
+}
+
+/**
+ * An agent whose sockets survive a failed write. An owner may reject an upload and close the connection while the body
+ * is still being sent. A normal socket is then destroyed by its next write, before the response has been read.
+ */
+export class ProxyAgent extends Agent {
+  override createConnection(options: TcpNetConnectOpts): Socket {
+    return new ReadFirstSocket(options).connect(options)
+  }
+}
+
+type WriteCallback = (error?: NodeJS.ErrnoException | null) => void
+
+/** Leaves it to the reading side to report a connection that the peer has closed. */
+class ReadFirstSocket extends Socket {
+  override _write(chunk: unknown, encoding: BufferEncoding, callback: WriteCallback): void {
+    super._write(chunk, encoding, ignoringClosedPeer(callback))
+  }
+
+  override _writev(chunks: { chunk: unknown; encoding: BufferEncoding }[], callback: WriteCallback): void {
+    super._writev?.(chunks, ignoringClosedPeer(callback))
+  }
+}
+
+function ignoringClosedPeer(callback: WriteCallback): WriteCallback {
+  return (error) => callback(error?.code === 'EPIPE' || error?.code === 'ECONNRESET' ? undefined : error)
 }

@@ -6,7 +6,7 @@ import { INVALIDATION_PROTOCOL, Invalidations } from '../../protocols/disseminat
 import { ring } from '../ring/index.ts'
 import { DrainState } from '../shared/drain-state.ts'
 import type { Cache, CacheApi, CacheOptions, CachePluginOptions, CachePluginStats, CacheGapReason } from './api.ts'
-import { type CacheControl, type CacheOwner, OpenCache } from './open-cache.ts'
+import { type CacheControl, type CacheOwner, describeRedisBacklog, OpenCache } from './open-cache.ts'
 import { checkCacheOptions, checkDuration } from './options.ts'
 
 export type * from './api.ts'
@@ -78,6 +78,9 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
           const message = `not every member has confirmed the invalidations of cache "${name}": call clear() on another member`
           report({ kind: 'cache', name, reason: isolated.has(name) ? 'no-peer' : 'timeout', isOnDisk: false, message })
         }
+        for (const [name, open] of caches)
+          if (open.isRedisBehind())
+            report({ kind: 'cache', name, reason: 'timeout', isOnDisk: false, message: describeRedisBacklog(name) })
         context.run(() => layer.leave(waiting.size === 0))
         const deadline = host.now() + FINAL_WAIT_MS
         await state.until(() => !layer.isPending || host.now() >= deadline)

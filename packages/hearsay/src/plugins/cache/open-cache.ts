@@ -40,6 +40,7 @@ export interface CacheOwner {
 export interface CacheControl {
   onInvalidated(items: readonly Invalidation[]): void
   onGap(reason: CacheGapReason): void
+  isRedisBehind(): boolean
   stats(): CacheStats
   close(): Promise<void>
 }
@@ -81,6 +82,7 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
       this.#drop(EVERYTHING)
       safely(() => this.emit('gap', { reason }))
     },
+    isRedisBehind: () => this.#redis?.isBehind === true,
     stats: () => ({
       name: this.name,
       isConfirmed: this.isConfirmed,
@@ -155,6 +157,12 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     this.#owner.onClosed(this.name)
     this.#drop(EVERYTHING)
     for (const fail of this.#running) fail(this.#closedError())
+    if (this.control.isRedisBehind())
+      this.#owner.context.warn({
+        code: 'ERR_UNCONFIRMED',
+        message: describeRedisBacklog(this.name),
+        peer: `cache ${this.name}`,
+      })
     this.#redis?.close()
     await this.#leases?.close()
   }
@@ -292,4 +300,9 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
   #closedError(): HearsayError {
     return new HearsayError('ERR_CLOSED', `cache "${this.name}" is closed, or its node is leaving`)
   }
+}
+
+/** Returns the message for a cache that stops while it has invalidations for Redis. */
+export function describeRedisBacklog(name: string): string {
+  return `Redis has missed invalidations of cache "${name}": unless another member still has them, call clear() when Redis is back`
 }

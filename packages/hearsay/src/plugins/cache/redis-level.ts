@@ -76,6 +76,7 @@ export class RedisLevel {
   #flushing: Promise<void> | undefined
   #cancelRetry: (() => void) | undefined
   #isFailing = false
+  #isApplying = false
   #isClosed = false
   errors = 0
 
@@ -121,6 +122,11 @@ export class RedisLevel {
     return !this.#isFailing
   }
 
+  /** Whether Redis has failed, and lacks invalidations. */
+  get isBehind(): boolean {
+    return this.#isFailing && (this.#backlog.length > 0 || this.#isApplying)
+  }
+
   close(): void {
     this.#isClosed = true
     this.#cancelRetry?.()
@@ -142,7 +148,10 @@ export class RedisLevel {
     const backlog = this.#backlog.splice(0)
     // A retry makes a call even without a backlog, to find out whether Redis responds.
     for (let start = 0; start < Math.max(backlog.length, Number(isRetry)); start += MAX_ITEMS) {
-      if (await this.#apply(backlog.slice(start, start + MAX_ITEMS))) continue
+      this.#isApplying = backlog.length > 0
+      const isApplied = await this.#apply(backlog.slice(start, start + MAX_ITEMS))
+      this.#isApplying = false
+      if (isApplied) continue
       this.#backlog = backlog.concat(this.#backlog)
       return
     }

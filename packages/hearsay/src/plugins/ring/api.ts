@@ -73,8 +73,11 @@ export interface RingState<State> {
    * calls it too, before `set`, to detect a conflict.
    */
   get(key: string): State | undefined | Promise<State | undefined>
-  /** Installs the state of a key. It may return a promise. */
-  set(key: string, state: State): unknown
+  /**
+   * Installs the state of a key. It may return a promise. `signal` is aborted if the key is served before that settles, as
+   * after a handoff timeout. The hook must then not overwrite the newer state.
+   */
+  set(key: string, state: State, context: { readonly signal: AbortSignal }): unknown
   /** Removes the state of a key that has moved. It may return a promise. */
   delete(key: string): unknown
 }
@@ -156,7 +159,7 @@ export interface Ring<Request = unknown, Response = unknown> extends EventEmitte
    * Hands this node's keys over for good. The node stays in the ring to send requests, so that it can finish its other
    * work. `node.leave()` drains all rings.
    *
-   * @returns The keys that no member took within `timeoutMs` (default: 10000). Their state stays in `state`.
+   * @returns The keys that no member took within `timeoutMs` (default: `handoffTimeoutMs`, and at least 10000). Their state stays in `state`.
    * @throws {HearsayError} `ERR_TIMEOUT` if `state.keys()` kept throwing, so that no key could be handed over.
    */
   drain(options?: RequestOptions): Promise<{ readonly unconfirmed: readonly string[] }>
@@ -169,8 +172,8 @@ export interface KeyHold {
   /** Lets the key move again. Further calls have no effect. */
   readonly release: () => void
   /**
-   * Aborted if the key's state has to move, and the hold is not released within half of `handoffTimeoutMs`. Later changes
-   * to the state are lost, so the work must not report success.
+   * Aborted if the key has to move, and the hold is not released within `handoffTimeoutMs`, or half of that in a ring with
+   * `state`. Another member then serves the key, so the work must stop, and must not report success.
    */
   readonly signal: AbortSignal
 }

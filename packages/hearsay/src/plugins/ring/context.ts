@@ -2,6 +2,7 @@ import type { Host } from '../../host/host.ts'
 import type { Ownership } from '../../protocols/sharding/ownership.ts'
 import type { RpcApi } from '../rpc/api.ts'
 import type { RingStats } from './api.ts'
+import type { HookRunner } from './handoff.ts'
 import type { RingSettings } from './options.ts'
 
 type Counter = Exclude<keyof RingStats, 'name' | 'owners' | 'weight' | 'waiting' | 'keysToSend'>
@@ -12,6 +13,7 @@ export interface RingContext {
   readonly host: Host
   readonly ownership: Ownership
   readonly counters: Record<Counter, number>
+  readonly hooks: HookRunner
   readonly call: RpcApi['request']
   /** Wraps every call that changes the ownership. */
   readonly run: <T>(action: () => T) => T

@@ -2,7 +2,7 @@ import { errorMessage, HearsayError } from '../../base/errors.ts'
 import { shardOf } from '../../protocols/sharding/placement.ts'
 import type { RingState } from './api.ts'
 import type { RingContext } from './context.ts'
-import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin, withTimeout } from './handoff.ts'
+import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
 import type { Holds } from './holds.ts'
 import { checkWellFormed, encode, METHODS, writerFor } from './wire.ts'
 
@@ -128,8 +128,8 @@ export class HandoffSender {
   /** Failing one slow request is better than letting the new owner time out and start without the key's state. */
   #scheduleEviction(key: string): void {
     const { host, settings, warn } = this.#ring
-    if (settings.state === undefined || this.#cancelEvictions.has(key)) return
-    const delayMs = settings.handoffTimeoutMs / 2
+    if (this.#cancelEvictions.has(key)) return
+    const delayMs = settings.handoffTimeoutMs / (settings.state === undefined ? 1 : 2) // state needs time to travel
     const evict = (): void => {
       this.#cancelEvictions.delete(key)
       if (!this.#holds.has(key)) return
@@ -154,7 +154,7 @@ export class HandoffSender {
 
   /** Returns false if the owner refused a key, or too many keys are on their way to it. */
   async #sendBatch(owner: string, queue: Set<string>, state: RingState<unknown>): Promise<boolean> {
-    const { host, ownership, settings } = this.#ring
+    const { host, ownership } = this.#ring
     const room = MAX_BATCH_KEYS - [...this.#sending.values()].filter((recipient) => recipient === owner).length
     if (room === 0 && queue.size > 0) return false
     let resolveOutcomes: (outcomes: Promise<Uint8Array>) => void = () => {}
@@ -171,7 +171,7 @@ export class HandoffSender {
         continue
       }
       this.#sending.set(key, owner)
-      const read = withTimeout(host, settings.handoffTimeoutMs, () => state.get(key))
+      const read = this.#ring.hooks.call(() => state.get(key))
       void this.#move(key, read, owner, batch, state)
       reads.push(read)
     }
@@ -200,7 +200,7 @@ export class HandoffSender {
       }
       if (this.#isClosed) return // the key was reported as unconfirmed, and a reopened ring may be using its state
       if (outcome === OUTCOMES.installed) {
-        await withTimeout(host, settings.handoffTimeoutMs, () => state.delete(key))
+        await this.#ring.hooks.call(() => state.delete(key))
         if (value !== undefined) counters.keysSent++
       }
     } catch (error) {

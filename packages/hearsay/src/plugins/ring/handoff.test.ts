@@ -462,6 +462,70 @@ describe('ring: handoff', () => {
     expect(await cluster.increment(a, [key])).toEqual([4])
   })
 
+  it('aborts a hold in a ring without state before the next owner serves the key', async () => {
+    const cluster = new CounterRing()
+    const [a, b] = [await cluster.add('a', { state: undefined }), await cluster.add('b', { state: undefined })]
+    const key = keyOwnedBy(a, 'a')
+    const hold = await a.ring.acquire(key)
+    a.ring.setWeight(0)
+    expect(await cluster.net.until(() => b.ring.owns(key), 11_000)).toBeGreaterThanOrEqual(10_000)
+    expect(hold?.signal.aborted).toBe(true)
+  })
+
+  it('tells a slow set that its key is being served, and warns if it writes anyway', async () => {
+    for (const obeys of [true, false]) {
+      const cluster = new CounterRing()
+      const a = await cluster.add('a')
+      const b = await cluster.add('b', (counts) => ({
+        weight: 0,
+        merge: (local) => local,
+        state: hooks(counts, {
+          async set(key, count, { signal }) {
+            if (counts.has(key)) return
+            await cluster.net.sleep(15_000)
+            if (obeys) signal.throwIfAborted()
+            counts.set(key, count)
+          },
+        }),
+      }))
+      a.counts.set('key', 41)
+      b.ring.setWeight(1)
+      a.ring.setWeight(0)
+      await cluster.increment(b, ['key'])
+      await cluster.net.advance(10_000)
+      expect([b.counts.get('key'), b.warnings.includes('ERR_HANDOFF_CONFLICT')]).toEqual(
+        obeys ? [1, false] : [41, true],
+      )
+    }
+  })
+
+  it('neither repeats nor times out hooks that take turns, and does not warn about a slow leave', async () => {
+    const cluster = new CounterRing()
+    const { net } = cluster
+    let [queue, calls] = [Promise.resolve<unknown>(undefined), 0]
+    const a = await cluster.add('a', { handoffTimeoutMs: 2000 })
+    const b = await cluster.add('b', (counts) => ({
+      weight: 0,
+      handoffTimeoutMs: 2000,
+      state: hooks(counts, {
+        set: (key, count) => (calls++, (queue = queue.then(() => net.sleep(30)).then(() => counts.set(key, count)))),
+      }),
+    }))
+    for (const key of keysOf(200)) a.counts.set(key, 1)
+    b.ring.setWeight(1)
+    const left = a.node.leave()
+    expect(await cluster.increment(b, keysOf(200))).toEqual(keysOf(200).map(() => 2))
+    expect([await net.settle(left), calls, a.warnings, b.warnings]).toEqual([{ unconfirmed: [] }, 200, [], []])
+  })
+
+  it('serves no key in the tick in which a long pause ends', async () => {
+    const cluster = new CounterRing()
+    const [a] = [await cluster.add('a'), await cluster.add('b')]
+    const key = keyOwnedBy(a, 'a')
+    cluster.net.block(a.node, 14_000)
+    expect(a.ring.owns(key)).toBe(false)
+  })
+
   it('drains a member, which can still send requests, and moves a key that is too long for a request', async () => {
     const cluster = new CounterRing()
     const [a, b] = [await cluster.add('a'), await cluster.add('b', { weight: 0 })]

@@ -20,17 +20,44 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as Partial<PromiseLike<unknown>> | undefined)?.then === 'function'
 }
 
-/** Calls a hook at once. Rejects if it throws, or if it returns a promise that does not settle in time. */
-export function withTimeout(host: Host, timeoutMs: number, hook: () => unknown): Promise<unknown> {
-  return new Promise((resolve, reject) => {
-    const result = hook()
-    if (!isThenable(result)) return resolve(result)
-    const onTimeout = (): void => reject(new HearsayError('ERR_TIMEOUT', `the hook took over ${timeoutMs} ms`))
-    void Promise.resolve(result).then(resolve, reject).finally(host.schedule(timeoutMs, onTimeout))
-  })
+/** Calls the handoff hooks of a ring. They may share a connection or a lock, so one times out only if none finishes. */
+export class HookRunner {
+  readonly #host: Host
+  readonly #timeoutMs: number
+  #progressAt = 0
+
+  constructor(host: Host, timeoutMs: number) {
+    this.#host = host
+    this.#timeoutMs = timeoutMs
+  }
+
+  /** Calls a hook at once. Rejects if it throws, rejects or times out. */
+  call(hook: () => unknown): Promise<unknown> {
+    const host = this.#host
+    return new Promise((resolve, reject) => {
+      const result = hook()
+      if (!isThenable(result)) return resolve(result)
+      const check = (): void => {
+        const remainingMs = Math.ceil(this.#progressAt + this.#timeoutMs - host.now())
+        if (remainingMs > 0) cancel = host.schedule(remainingMs, check)
+        else reject(new HearsayError('ERR_TIMEOUT', `the hook took over ${this.#timeoutMs} ms`))
+      }
+      let cancel = host.schedule(this.#timeoutMs, check)
+      void Promise.resolve(result)
+        .then((value) => {
+          this.#progressAt = host.now()
+          return resolve(value)
+        }, reject)
+        .finally(() => cancel())
+    })
+  }
 }
 
 /** Resolves when all promises have settled, or after the timeout. */
-export async function settledWithin(host: Host, timeoutMs: number, all: readonly Promise<unknown>[]): Promise<void> {
-  await withTimeout(host, timeoutMs, () => Promise.allSettled(all)).catch(() => {})
+export function settledWithin(host: Host, timeoutMs: number, all: readonly Promise<unknown>[]): Promise<unknown> {
+  return new Promise((resolve) => {
+    void Promise.allSettled(all)
+      .then(resolve)
+      .finally(host.schedule(timeoutMs, () => resolve(undefined)))
+  })
 }

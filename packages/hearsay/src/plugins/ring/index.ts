@@ -1,4 +1,5 @@
 import { badOption, HearsayError } from '../../base/errors.ts'
+import { forkSignal } from '../../node/fork-signal.ts'
 import type { Drain } from '../../node/leave.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { RING_PROTOCOL } from '../../protocols/sharding/protocol.ts'
@@ -11,6 +12,7 @@ import { encodeStructured } from '../shared/structured-codec.ts'
 import { checkName } from '../shared/validation.ts'
 import type { RingApi, RingOptions, RingStats } from './api.ts'
 import { DESCRIBE_METHOD } from './describe.ts'
+import { HookRunner } from './handoff.ts'
 import { OpenRing } from './open-ring.ts'
 import { ringSettings } from './options.ts'
 import { reply } from './server.ts'
@@ -79,9 +81,9 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
       context.onEvent(({ type }) => (type as string) === 'partition' && updateWeights())
 
       // The handoff starts in `leave`, while hooks can still write to stores, and may continue in `drain`.
-      context.hook('leave', () => {
+      context.hook('leave', ({ signal }) => {
         isLeaving = true
-        const handovers = [...rings.values()].map((open) => open.handOver({}))
+        const handovers = [...rings.values()].map((open) => open.handOver({ signal: forkSignal(signal) }))
         return handovers.length === 0 ? undefined : Promise.all(handovers).then(() => undefined)
       })
       context.hook(
@@ -116,7 +118,16 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
           const warn = (code: string, message: string): void =>
             context.warn({ code, message: `ring "${name}": ${message}`, peer: `ring ${name}` })
           const open = new OpenRing(
-            { settings, host, ownership, counters, call, run, warn },
+            {
+              settings,
+              host,
+              ownership,
+              counters,
+              hooks: new HookRunner(host, settings.handoffTimeoutMs),
+              call,
+              run,
+              warn,
+            },
             {
               node,
               isEligible: () =>
@@ -140,7 +151,7 @@ export function ring(): Plugin<RingApi, never, { readonly rings: readonly RingSt
 
 /** Completes the handoff of a leaving node, and reports the keys that remain. */
 async function finish(open: OpenRing, { signal, report }: Drain): Promise<void> {
-  const keys = await open.handOver({ signal })
+  const keys = await open.handOver({ signal: forkSignal(signal) })
   if (keys.length === 0 && open.scanFailure === undefined) return
   const reason = open.stats().owners === 0 ? 'no-peer' : 'timeout'
   const cause = reason === 'no-peer' ? 'no other member owns keys' : 'the leave timed out'

@@ -70,7 +70,10 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     this.#sender = new HandoffSender(context, holds, () => this.#onHandoffProgress())
     this.#client = new RingClient(context, this.#waiters)
     this.receiver = new HandoffReceiver(context, holds, this.#sender)
-    this.server = new RingServer(context, holds, this.#sender, (shard) => this.balancer?.count(shard))
+    this.server = new RingServer(context, holds, this.#sender, (key, shard) => {
+      this.receiver.onServe(key)
+      this.balancer?.count(shard)
+    })
     this.balancer =
       balance &&
       new Balancer(context, balance, {
@@ -101,6 +104,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   }
 
   owns(key: string): boolean {
+    this.context.host.reportLag()
     return this.server.serves(checkString('a key', key)) && !this.#isClosed
   }
 
@@ -156,7 +160,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   }
 
   async drain(options: RequestOptions = {}): Promise<{ unconfirmed: string[] }> {
-    const limits = checkLimits(options, DEFAULT_LEAVE_TIMEOUT_MS)
+    const limits = checkLimits(options, Math.max(DEFAULT_LEAVE_TIMEOUT_MS, this.context.settings.handoffTimeoutMs))
     const unconfirmed = await this.handOver(limits)
     if (this.scanFailure === undefined) return { unconfirmed }
     throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": ${this.scanFailure}`)

@@ -43,9 +43,9 @@ export class RingServer {
   readonly #ring: RingContext
   readonly #holds: Holds
   readonly #sender: HandoffSender
-  readonly #onServe: (shard: number) => void
+  readonly #onServe: (key: string, shard: number) => void
 
-  constructor(ring: RingContext, holds: Holds, sender: HandoffSender, onServe: (shard: number) => void) {
+  constructor(ring: RingContext, holds: Holds, sender: HandoffSender, onServe: (key: string, shard: number) => void) {
     this.waiters = new Waiters(ring.host)
     this.#ring = ring
     this.#holds = holds
@@ -59,12 +59,13 @@ export class RingServer {
 
   /** Holds a key. Returns a promise only if the key has not arrived yet; that resolves with `undefined` on timeout. */
   admit(key: string, limits: WaitOptions): Hold | 'moved' | 'busy' | Promise<Hold | 'moved' | undefined> {
-    const { ownership, counters, settings } = this.#ring
+    const { host, ownership, counters, settings } = this.#ring
+    host.reportLag()
     const shard = shardOf(key)
     const tryToHold = (): Hold | 'moved' | undefined => {
       if (!this.serves(key, shard)) return ownership.isOwner(shard) ? undefined : 'moved'
       counters.served++
-      this.#onServe(shard)
+      this.#onServe(key, shard)
       return this.#holds.add(key)
     }
     return tryToHold() ?? (this.waiters.size >= settings.maxWaiting ? 'busy' : this.waiters.wait(tryToHold, limits))

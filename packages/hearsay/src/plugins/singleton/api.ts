@@ -46,7 +46,7 @@ export interface Singleton extends EventEmitter<SingletonEvents>, AsyncDisposabl
   readonly isRunning: boolean
   /** Returns the member that runs the task or is about to, as far as this node knows. Undefined if there is none. */
   owner(): Member | undefined
-  /** Stops the task if it runs here, waits for it for `timeoutMs` (default: 10000), and leaves it to the other members. */
+  /** Stops the task if it runs here, waits for it for `timeoutMs` (default: `handoffTimeoutMs`), and leaves it to the other members. */
   close(options?: RequestOptions): Promise<void>
 }
 

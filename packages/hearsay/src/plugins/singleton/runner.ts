@@ -51,7 +51,8 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
   }
 
   async close(options: RequestOptions = {}): Promise<void> {
-    await this.#ring.close(options)
+    const { unconfirmed } = await this.#ring.close(options)
+    if (unconfirmed.length > 0 && !this.#isStopped) this.#warnOfOverlap()
     this.stop()
   }
 
@@ -115,11 +116,13 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
       this.#waiters.notify()
     })()
     await this.#waiters.wait(() => signal.aborted)
-    if (!(await this.#waiters.wait(() => run.isSettled, { timeoutMs: this.#timeoutMs }))) {
-      const message = `the task of singleton "${this.name}" still runs ${this.#timeoutMs} ms after its signal was aborted, and may overlap with the next run`
-      this.#context.warn({ code: 'ERR_HANDOFF_TIMEOUT', message, peer: `singleton ${this.name}` })
-    }
+    if (!(await this.#waiters.wait(() => run.isSettled, { timeoutMs: this.#timeoutMs }))) this.#warnOfOverlap()
     return run.failure
+  }
+
+  #warnOfOverlap(): void {
+    const message = `the task of singleton "${this.name}" has not stopped in time after its signal was aborted, and may overlap with the next run`
+    this.#context.warn({ code: 'ERR_HANDOFF_TIMEOUT', message, peer: `singleton ${this.name}` })
   }
 
   #abort(reason: HearsayError): void {

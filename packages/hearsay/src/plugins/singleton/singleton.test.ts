@@ -195,6 +195,22 @@ describe('singleton', () => {
     expect(log).toEqual([])
   })
 
+  it('waits in close() for as long as handoffTimeoutMs allows, and warns if it is told to wait less', async () => {
+    for (const timeoutMs of [undefined, 1000]) {
+      const { net, add } = createCluster()
+      const task: SingletonTask = ({ signal }) => once(signal, 'abort').then(() => net.sleep(25_000))
+      const a = await add('a', { task, handoffTimeoutMs: 60_000 })
+      await net.advance(1000)
+      const b = await add('b', { handoffTimeoutMs: 60_000 })
+      await net.advance(1000)
+      const warnings: string[] = []
+      a.node.on('warning', ({ code }) => warnings.push(code))
+      void a.job.close(timeoutMs === undefined ? {} : { timeoutMs })
+      const hasOverlapped = (await net.until(() => b.job.isRunning, 26_000, 100)) < 25_000
+      expect([hasOverlapped, warnings]).toEqual(timeoutMs === undefined ? [false, []] : [true, ['ERR_HANDOFF_TIMEOUT']])
+    }
+  })
+
   it('aborts the task when the node closes', async () => {
     const { log, start } = createCluster()
     const { node, job } = await start(1)
