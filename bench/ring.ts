@@ -53,7 +53,7 @@ async function lookups(): Promise<void> {
 function balance(): void {
   const sets = Array.from({ length: NAME_SETS }, (_, set) => {
     const placement = new Placement(createNames(SIZE, set).map((name) => candidate(name)))
-    const owners = Array.from({ length: SHARD_COUNT }, (_, shard) => placement.owner(shard))
+    const owners = Array.from({ length: SHARD_COUNT }, (_unused, shard) => placement.owner(shard))
     return [...countEach(owners).values()].map((shards) => (shards * SIZE) / SHARD_COUNT)
   })
   printRow(`${NAME_SETS} sets of ${SIZE} names`, 'mean', 'worst', 'target', 'within the target')

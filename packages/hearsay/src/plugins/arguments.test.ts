@@ -334,7 +334,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
   ],
   [
     'a node with rings',
-    { ring: ringNode.ring, singleton: ringNode.singleton },
+    { ring: ringNode.ring.bind(ringNode), singleton: ringNode.singleton.bind(ringNode) },
     {
       ring: [
         name('other'),

@@ -39,6 +39,7 @@ class View extends EventEmitter {
     options?.signal?.throwIfAborted()
     if (this.ownerPort !== 'self') return undefined
     this.held++
+    this.eviction = new AbortController()
     return { release: () => void this.held--, signal: this.eviction.signal }
   }
   members(): RingMember[] {
@@ -447,7 +448,7 @@ describe('frameworks', () => {
     await using b = await createNode({ name: 'b', join: a.address, ...options })
     const [ringA, ringB] = [a.ring('carts'), b.ring('carts')]
     const sites = [await expressSite('a', ringA), await fastifySite('b', ringB)]
-    await Promise.all([a, b].map((node, i) => node.setTags({ http: String(sites[i]?.port) })))
+    for (const [i, node] of [a, b].entries()) node.setTags({ http: String(sites[i]?.port) })
     await Promise.all([ringA.ready(), ringB.ready()])
     const ownersOf = (id: string): Promise<unknown[]> =>
       Promise.all(

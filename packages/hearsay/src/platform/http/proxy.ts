@@ -101,11 +101,11 @@ type WriteCallback = (error?: NodeJS.ErrnoException | null) => void
 /** Leaves it to the reading side to report a connection that the peer has closed. */
 class ReadFirstSocket extends Socket {
   override _write(chunk: unknown, encoding: BufferEncoding, callback: WriteCallback): void {
-    super._write(chunk, encoding, ignoringClosedPeer(callback))
+    super['_write'](chunk, encoding, ignoringClosedPeer(callback))
   }
 
   override _writev(chunks: { chunk: unknown; encoding: BufferEncoding }[], callback: WriteCallback): void {
-    super._writev?.(chunks, ignoringClosedPeer(callback))
+    super['_writev']?.(chunks, ignoringClosedPeer(callback))
   }
 }
 
