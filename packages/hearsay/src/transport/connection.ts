@@ -5,6 +5,7 @@ import { WireError } from '../core/wire-error.ts'
 import { HANDSHAKE_MESSAGE_BYTES, type Handshake, type RecordCipher } from '../host/host.ts'
 import type { Socket, SocketError, SocketListener } from '../host/network.ts'
 import type { TransportContext } from './context.ts'
+import { dial } from './dial.ts'
 import { deriveSecret } from './keyring.ts'
 import type { PartialMessages } from './receive-queues.ts'
 
@@ -119,7 +120,7 @@ export class Connection implements SocketListener {
     this.#isConnected = !this.isOutbound
     this.key = 'peer' in remote ? remote.key : undefined
     this.remoteHost = 'peer' in remote ? network.book.hostOf(remote.peer) : remote.host
-    this.#socket = 'peer' in remote ? network.connect(remote.peer, this) : remote.socket
+    this.#socket = 'peer' in remote ? dial(context.host, remote.peer, this) : remote.socket
     this.#setDeadline('no connection')
   }
 

@@ -50,6 +50,17 @@ describe('a connection', () => {
     expect([a.stats().dropped, b.stats().dropped, a.raw.events]).toEqual([{}, {}, []])
   })
 
+  it.each([3100, 5100, 7100])('opens within 2 s of the end of a partition that began %i ms earlier', async (ms) => {
+    const { net, a, b } = await pair({}, { swim: { suspicionMult: 30 } })
+    const heal = net.partition([a], [b])
+    a.raw.send('b', { id: 1 })
+    await net.advance(ms)
+    heal()
+    await net.until(() => b.raw.received.length === 1, 2000)
+    await net.advance(15_000)
+    expect([a.stats().connections, b.stats().connections, a.raw.events, b.stats().dropped]).toEqual([1, 1, [], {}])
+  })
+
   it('keeps the order and one connection when both nodes dial at once', async () => {
     for (let seed = 1; seed <= 20; seed++) {
       const { net, a, b } = await pair({ seed, latency: 2, jitterMs: 4 }, seed % 2 === 0 ? { key: KEY } : {})

@@ -1,0 +1,56 @@
+import type { PeerId } from '../core/env.ts'
+import type { Host } from '../host/host.ts'
+import type { Socket, SocketListener } from '../host/network.ts'
+
+/** TCP repeats a SYN after 1, 3, 7 and 15 s. A new socket at this interval keeps the gaps at 2 s or less. */
+const REDIAL_MS = 4000
+
+/**
+ * Connects to a peer like `Network.connect`, but soon after a path has recovered instead of at the end of TCP's backoff.
+ * While the first socket is connecting, a second one is opened and periodically replaced. The first stays, because it may
+ * only be slow. The listener gets the events of the one that connects first. Nothing may be written before `onConnect`.
+ */
+export function dial(host: Pick<Host, 'network' | 'schedule'>, peer: PeerId, listener: SocketListener): Socket {
+  let backup: Socket | undefined
+  const choose = (socket: Socket): void => {
+    const unused = socket === chosen ? backup : chosen
+    ;[chosen, backup] = [socket, undefined]
+    cancelRedial()
+    unused?.destroy()
+  }
+  const open = (): Socket => {
+    const socket: Socket = host.network.connect(peer, {
+      onConnect() {
+        if (socket !== chosen && socket !== backup) return
+        choose(socket)
+        listener.onConnect()
+      },
+      onData: (chunk) => socket === chosen && listener.onData(chunk),
+      onDrain: () => socket === chosen && listener.onDrain(),
+      onEnd: () => socket === chosen && listener.onEnd(),
+      onClose(error) {
+        if (socket !== chosen && !(socket === backup && error?.refused === true)) return
+        choose(socket)
+        listener.onClose(error)
+      },
+    })
+    return socket
+  }
+  const redial = (): void => {
+    backup?.destroy()
+    backup = open()
+    cancelRedial = host.schedule(REDIAL_MS, redial)
+  }
+  let chosen = open()
+  let cancelRedial = host.schedule(REDIAL_MS, redial)
+  return {
+    write: (bytes) => chosen.write(bytes),
+    end: () => chosen.end(),
+    pause: () => chosen.pause(),
+    resume: () => chosen.resume(),
+    destroy() {
+      choose(chosen)
+      chosen.destroy()
+    },
+  }
+}
