@@ -19,6 +19,8 @@ export {
   type RpcStats,
 } from './api.ts'
 
+const MEMBER_GONE = 'the member failed, left or restarted'
+
 /**
  * Requests and responses between members: `node.handle()` and `node.request()`. Every node has this plugin.
  *
@@ -55,8 +57,11 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
       }
 
       mounted.on('received', ({ from, message }) => {
-        if (message.tag === RPC_TAGS.request) server.onRequest(from, membership.nameOf(from) ?? '', message)
-        else if (message.tag === RPC_TAGS.cancel) server.onCancel(from, message.id)
+        if (message.tag === RPC_TAGS.request) {
+          server.onRequest(from, membership.nameOf(from) ?? '', message)
+          // A member's last requests can be read after it has gone. Their responses could reach its successor.
+          if (from !== membership.self && !mounted.peers.includes(from)) onLost(from, MEMBER_GONE)
+        } else if (message.tag === RPC_TAGS.cancel) server.onCancel(from, message.id)
         else if (message.tag === RPC_TAGS.flush) server.onFlush(from, message.id)
         else if (message.tag === RPC_TAGS.flushed) responses.onFlushed(from, message.id)
         else client.onResponse(from, message)
@@ -66,7 +71,7 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
       })
       mounted.on('timeout', ({ id }) => client.onTimeout(id))
       mounted.on('connection-lost', ({ peer }) => onLost(peer, 'the connection broke'))
-      mounted.on('member-gone', ({ member }) => onLost(member.peer, 'the member failed, left or restarted'))
+      mounted.on('member-gone', ({ member }) => onLost(member.peer, MEMBER_GONE))
 
       context.hook('leave', () => server.leave()) // before the drain, so that running handlers can still write
       const state: DrainState = new DrainState(context, async ({ report }) => {

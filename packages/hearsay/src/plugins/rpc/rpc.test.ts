@@ -156,6 +156,24 @@ describe('rpc', () => {
     expect(decodeUtf8(await slow)).toBe('done')
   })
 
+  it('aborts a request that is read after its caller has left, and does not wait for that caller in a leave', async () => {
+    const [net, a, b] = await pair()
+    const signals: AbortSignal[] = []
+    b.handle('slow', (_, { signal }) => (signals.push(signal), net.sleep(10).then(() => 'done')))
+    await net.settle(a.request('b', 'echo'))
+    const heal = net.partitionOneWay([a], [b])
+    a.request('b', 'slow').catch(() => {})
+    await net.advance(700) // TCP sends the request again after 1.4 s
+    heal()
+    const leaving = a.leave()
+    await net.until(() => b.member('a')?.status === 'left')
+    expect(signals).toHaveLength(0)
+    await net.settle(leaving)
+    await net.until(() => signals.length === 1)
+    expect(await net.settle(b.leave(), 5000)).toEqual({ unconfirmed: [] })
+    expect(signals[0]?.aborted).toBe(true)
+  })
+
   it('rejects its requests and aborts its handlers when it closes', async () => {
     const [net, a, b] = await pair()
     const [signals] = [hang(a), hang(b)]
