@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import type { HearsayNode } from '../../index.ts'
-import { type VirtualNodeOptions, virtualNetwork } from '../../testing/index.ts'
+import { type VirtualNetworkOptions, type VirtualNodeOptions, virtualNetwork } from '../../testing/index.ts'
 import { type Singleton, type SingletonOptions, type SingletonTask, singleton } from '../index.ts'
 
 interface Candidate {
@@ -10,8 +10,8 @@ interface Candidate {
 }
 
 /** A cluster whose task takes 500 ms to stop. `working` has the members on which it has not finished. */
-function createCluster(seed = 1) {
-  const net = virtualNetwork({ seed })
+function createCluster(seed = 1, latency?: VirtualNetworkOptions['latency']) {
+  const net = virtualNetwork({ seed, ...(latency !== undefined && { latency }) })
   const all: Candidate[] = []
   const log: string[] = []
   const working = new Set<string>()
@@ -46,6 +46,15 @@ function createCluster(seed = 1) {
 const SEEDS = Array.from({ length: 20 }, (_, seed) => seed)
 
 describe('singleton', () => {
+  it.each([5, 50])('stays on its member when nodes join through seeds that are still joining (%i ms)', async (latency) => {
+    for (const seed of SEEDS.slice(0, 5)) {
+      const { net, log, add } = createCluster(seed, (from, to) => (from <= 1 || to <= 1 ? latency : 1))
+      for (let i = 0; i < 7; i++) await add(`n${i}`, {}, { join: i === 0 ? [] : [`n${i - 1}`] })
+      await net.advance(5000)
+      expect(log).toEqual(['start on n0'])
+    }
+  })
+
   it('stays on its member when others join, and never overlaps in a rolling replacement', async () => {
     const { net, all, log, add, running, start } = createCluster()
     const first = await start(8)

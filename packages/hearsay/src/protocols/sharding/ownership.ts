@@ -154,9 +154,10 @@ export class Ownership {
     return own.every((self) => self.weight > 0 && rivals.every((r) => outranks(self, r, shard)))
   }
 
-  /** Reports that the node is in its cluster. Until then, it cannot know who else owns shards. */
+  /** Reports that the node is in its cluster. Until then, it cannot know who else owns shards, and confirms no peer. */
   onJoined(): void {
     this.#hasJoined = true
+    for (const peer of this.#peers.values()) peer.isReplyDue ||= peer.candidate !== undefined
     this.#review()
   }
 
@@ -207,7 +208,9 @@ export class Ownership {
    */
   flush(held: readonly number[]): void {
     const now = this.#context.env.now()
-    const members = [...this.#peers.values()].filter((peer) => peer.candidate !== undefined)
+    const members = [...this.#peers.values()].filter(
+      (peer) => peer.candidate !== undefined || (peer.version === 0 && !peer.hasTimedOut),
+    )
     for (const peer of this.#peers.values()) {
       const { candidate: rival } = peer
       const heldForPeer = rival === undefined ? [] : held.filter((shard) => outranks(rival, this.#self, shard))
@@ -220,7 +223,7 @@ export class Ownership {
       peer.isReplyDue = false
       peer.sentHeld = heldForPeer.length
       this.#send(peer, {
-        ...closedStatus(this.ring, this.#version, peer.version),
+        ...closedStatus(this.ring, this.#version, this.#hasJoined ? peer.version : 0),
         isOpen: this.#isOpen,
         weight: this.#self.weight,
         claims: [...this.#self.claims].map(([shard, generation]) => ({ shard, generation })),
@@ -300,7 +303,7 @@ export class Ownership {
   }
 
   #awaitSuccessors(peer: Peer, listed: readonly MemberVersion[]): void {
-    const missing = [...peer.missing, ...listed].filter((member) => !this.#knows(member))
+    const missing = [...peer.missing, ...listed].filter((member) => member.version > 0 && !this.#knows(member))
     const deadline = this.#context.env.now() + this.#timeoutMs
     peer.missing = []
     if (missing.length > 0 && !peer.hasTimedOut) this.#successors.set(peer.id, { missing, deadline })

@@ -34,10 +34,10 @@ export interface RingStatus {
   readonly version: number
   readonly weight: number
   readonly claims: readonly { readonly shard: number; readonly generation: number }[]
-  /** The receiver's version, as the sender knows it. */
+  /** The receiver's version, as the sender knows it. 0 until the sender has joined its cluster. */
   readonly seen: number
   readonly held: readonly number[]
-  /** The other members of the ring that the sender knows, and may have handed keys to. */
+  /** The other members of the ring that the sender knows, and may have handed keys to. Those that have yet to answer have version 0. */
   readonly members: readonly MemberVersion[]
   /** The instances that the sender has most recently seen leave. The receiver may never hear of them otherwise. */
   readonly left: readonly number[]
