@@ -34,7 +34,13 @@ function disturbanceOf(round: Round, processes: readonly Process[]): Disturbance
   const foundNoSeed = ({ startedAt, memberEvents, end }: Process): boolean =>
     startedAt > from && startedAt <= to && (memberEvents[0]?.at ?? end?.at ?? to) - startedAt > JOIN_MS
   const isSplit = neededOperator || processes.some((process) => isLastToLeave(process) || foundNoSeed(process))
-  const unplanned = faults.filter(({ kind }) => !PLANNED_CHANGES.includes(kind))
-  if (isSplit || unplanned.some(({ kind }) => !CRASHES.includes(kind))) return [{ kind: 'absence', from, to }]
-  return unplanned.length === 0 ? [] : [{ kind: 'crash', from, to }]
+  const crashed = processes.filter(({ end }) => end && end.how !== 'leave' && end.at >= from && end.at <= to)
+  // A node that takes the name of a crashed one, without its snapshot, is no member until that one has failed.
+  const isNameTaken = (victim: Process): boolean => {
+    const next = processes.slice(processes.indexOf(victim) + 1).find(({ name }) => name === victim.name)
+    return next !== undefined && next.predecessor === undefined
+  }
+  const hasNetworkFault = faults.some(({ kind }) => ![...PLANNED_CHANGES, ...CRASHES, 'name reuse'].includes(kind))
+  if (isSplit || hasNetworkFault || crashed.some(isNameTaken)) return [{ kind: 'absence', from, to }]
+  return crashed.length === 0 ? [] : [{ kind: 'crash', from, to }]
 }
