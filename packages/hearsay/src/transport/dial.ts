@@ -1,6 +1,6 @@
 import type { PeerId } from '../core/env.ts'
-import type { Host } from '../host/host.ts'
 import type { Socket, SocketListener } from '../host/network.ts'
+import type { TransportContext } from './context.ts'
 
 /** TCP repeats a SYN after 1, 3, 7 and 15 s. A new socket at this interval keeps the gaps at 2 s or less. */
 const REDIAL_MS = 4000
@@ -10,7 +10,7 @@ const REDIAL_MS = 4000
  * While the first socket is connecting, a second one is opened and periodically replaced. The first stays, because it may
  * only be slow. The listener gets the events of the one that connects first. Nothing may be written before `onConnect`.
  */
-export function dial(host: Pick<Host, 'network' | 'schedule'>, peer: PeerId, listener: SocketListener): Socket {
+export function dial(host: TransportContext['host'], peer: PeerId, listener: SocketListener): Socket {
   let backup: Socket | undefined
   const choose = (socket: Socket): void => {
     const unused = socket === chosen ? backup : chosen

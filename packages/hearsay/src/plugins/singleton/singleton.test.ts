@@ -46,14 +46,17 @@ function createCluster(seed = 1, latency?: VirtualNetworkOptions['latency']) {
 const SEEDS = Array.from({ length: 20 }, (_, seed) => seed)
 
 describe('singleton', () => {
-  it.each([5, 50])('stays on its member when nodes join through seeds that are still joining (%i ms)', async (latency) => {
-    for (const seed of SEEDS.slice(0, 5)) {
-      const { net, log, add } = createCluster(seed, (from, to) => (from <= 1 || to <= 1 ? latency : 1))
-      for (let i = 0; i < 7; i++) await add(`n${i}`, {}, { join: i === 0 ? [] : [`n${i - 1}`] })
-      await net.advance(5000)
-      expect(log).toEqual(['start on n0'])
-    }
-  })
+  it.each([5, 50])(
+    'stays on its member when nodes join through seeds that are still joining (%i ms)',
+    async (latency) => {
+      for (const seed of SEEDS.slice(0, 5)) {
+        const { net, log, add } = createCluster(seed, (from, to) => (from <= 1 || to <= 1 ? latency : 1))
+        for (let i = 0; i < 7; i++) await add(`n${i}`, {}, { join: i === 0 ? [] : [`n${i - 1}`] })
+        await net.advance(5000)
+        expect(log).toEqual(['start on n0'])
+      }
+    },
+  )
 
   it('stays on its member when others join, and never overlaps in a rolling replacement', async () => {
     const { net, all, log, add, running, start } = createCluster()
