@@ -230,7 +230,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   }),
   of(TOPIC_PROTOCOL, TOPIC_TAGS.status, {
     ...{ publisher: uint, name: topic, topic, head: uint, first: uint },
-    ...{ clock: uint, isResponse: flag, start: uint, isStartLost: flag },
+    ...{ clock: uint, isResponse: flag, start: uint, isStartLost: flag, isPartial: flag },
   }),
   of(TOPIC_PROTOCOL, TOPIC_TAGS.request, { publisher: uint, topic, range: fc.record({ first: uint, last: uint }) }),
   of(TOPIC_PROTOCOL, TOPIC_TAGS.departures, {

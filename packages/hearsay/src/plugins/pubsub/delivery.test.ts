@@ -506,6 +506,32 @@ describe('routing by interest', () => {
     expect(total(net.nodes, 'sent') - before).toBe(1)
   })
 
+  it('does not give up on a retained message because a later subscriber lacks it', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await cluster(net, 3)) as Three
+    const received: string[] = []
+    b.topic('t')
+      .on('message', ({ text }) => received.push(text))
+      .on('gap', ({ reason }) => received.push(reason))
+    const send = (text: string): Promise<void> => (void a.topic('t').publish(text), net.advance(1000))
+    await send('first')
+    net.partition([a], [b, c])
+    await send('only on a')
+    net.heal()
+    net.partition([a], [b])
+    net.partition([c], [b])
+    c.topic('t').on('message', () => {})
+    await net.advance(3000)
+    await send('also on c')
+    net.heal()
+    net.partition([a], [b, c])
+    await net.advance(45_000)
+    expect(b.member(a.name)?.status).toBe('failed')
+    net.heal()
+    await net.advance(5000)
+    expect(received).toEqual(['first', 'only on a', 'also on c'])
+  })
+
   it('sends nothing once every message is acknowledged and has expired', async () => {
     const net = virtualNetwork()
     const nodes = await cluster(net, 3)

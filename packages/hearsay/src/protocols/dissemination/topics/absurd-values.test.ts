@@ -36,7 +36,15 @@ function setUp() {
     layer.onMessage(publisher, { ...header, ...batch, ...fields })
   }
   const status = (from: PeerId, fields: Partial<Status>): void => {
-    const header = { tag: TOPIC_TAGS.status, publisher: A, name: '1', topic: 't', clock: 0, isStartLost: false }
+    const header = {
+      tag: TOPIC_TAGS.status,
+      publisher: A,
+      name: '1',
+      topic: 't',
+      clock: 0,
+      isStartLost: false,
+      isPartial: false,
+    }
     layer.onMessage(from, { ...header, head: 1, first: 1, isResponse: true, ...fields })
   }
   /** Ticks until a request is sent to A, and returns its range. */

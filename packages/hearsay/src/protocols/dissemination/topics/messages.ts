@@ -122,6 +122,8 @@ export interface Status {
   readonly start?: number | undefined
   /** In response to `since`: the sender cannot tell, because it has dropped messages from around that time. */
   readonly isStartLost: boolean
+  /** The sender lacks the messages before `first` because it subscribed later, so others may still retain them. */
+  readonly isPartial: boolean
   /** From the publisher: a sequence number that the receiver has acknowledged or requested, but that was never published. */
   readonly rejected?: number | undefined
 }

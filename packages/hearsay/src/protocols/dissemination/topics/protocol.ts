@@ -86,6 +86,7 @@ const DIRECT_CODECS: Codecs<DirectMessage> = {
     isResponse: FLAG,
     start: optional(UINT),
     isStartLost: FLAG,
+    isPartial: FLAG,
     rejected: optional(UINT),
   }),
   [TOPIC_TAGS.request]: record({

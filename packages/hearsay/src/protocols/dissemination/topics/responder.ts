@@ -22,7 +22,8 @@ export function statusOf(context: TopicContext, { publisher, name, log }: HeldSt
   context.retention.expire(clock, [log])
   const { topic, head, first } = log
   const fields = { publisher, name, topic, head, first, clock: Math.floor(clock) }
-  return { tag: TOPIC_TAGS.status, ...fields, isResponse: false, isStartLost: false }
+  const isPartial = log.beginsAfter(clock - context.options.retentionMs)
+  return { tag: TOPIC_TAGS.status, ...fields, isResponse: false, isStartLost: false, isPartial }
 }
 
 /** Sends the requested batches that are retained, and then the status, which tells the peer what is not. */

@@ -38,6 +38,7 @@ export class BatchLog {
   /** The index of the oldest batch. */
   #oldest = 0
   #dropped: StreamSummary
+  #hasDropped = false
   /** The time of the stream's first message, if the log has seen it. */
   #startedAt = Number.NEGATIVE_INFINITY
 
@@ -64,6 +65,11 @@ export class BatchLog {
   /** No earlier than the time of the last message. */
   get at(): number {
     return (this.#batches.at(-1) ?? this.#dropped).at
+  }
+
+  /** Returns whether the messages before `first` were never in this log, and may be more recent than `time`. */
+  beginsAfter(time: number): boolean {
+    return !this.#hasDropped && this.#dropped.at > time
   }
 
   /** Returns the last message published before `time`, or `undefined` if that is among the dropped ones. */
@@ -100,6 +106,7 @@ export class BatchLog {
     const batch = this.oldest as RetainedBatch
     this.#batches[this.#oldest++] = undefined
     this.#dropped = { head: lastOf(batch), at: batch.at }
+    this.#hasDropped = true
     this.bytes -= sizeOf(batch)
     if (2 * this.#oldest < this.#batches.length) return
     this.#batches = this.#batches.slice(this.#oldest)

@@ -444,7 +444,7 @@ export class Subscriber implements PublisherListener {
   }
 
   /** Another subscriber's loss is not final, because the publisher may still have the messages. */
-  #onPeerStatus(from: PeerId, stream: Stream, { head, first, start, isStartLost }: Status): void {
+  #onPeerStatus(from: PeerId, stream: Stream, { head, first, start, isStartLost, isPartial }: Status): void {
     // a peer that has nothing newer may be behind, and so cannot tell where the subscription starts
     if (stream.log === undefined && start === head) stream.floor = Math.max(stream.floor ?? 0, head)
     else if (stream.log === undefined && start !== undefined) {
@@ -455,7 +455,7 @@ export class Subscriber implements PublisherListener {
     if (head < next) return
     stream.head = Math.max(stream.head, head)
     stream.witness = from
-    stream.isExpired ||= stream.log === undefined ? isStartLost : first > next
+    stream.isExpired ||= !isPartial && (stream.log === undefined ? isStartLost : first > next)
   }
 
   /** Starts a stream after the last message that precedes the subscription. */
