@@ -149,7 +149,7 @@ function reportLatencies({ entries, disturbances }: ShardingHistory, report: Rep
   const servedAt = new Map(entriesOf(entries, 'serving').map(({ id, at }) => [id, at]))
   const groups = new Map<string, number[]>()
   for (const { id, key, at } of entriesOf(entries, 'requesting')) {
-    const { kind, keys } = disturbances.find(({ from, to }) => from <= at && at <= to) ?? {}
+    const { kind, keys } = disturbances.find(({ from, to }) => from <= (servedAt.get(id) ?? at) && at <= to) ?? {}
     if (kind === 'absence' || !servedAt.has(id)) continue
     const name = keys === undefined ? 'graceful changes' : `a kill, ${keys.has(key) ? "the victim's" : 'other'} keys`
     if (!groups.has(name)) groups.set(name, [])
