@@ -16,13 +16,30 @@ const DEBIAN_PEERS = [
   'iproute2',
   'nftables',
   'chromium-headless-shell',
+  'haproxy',
+  'bind9-dnsutils',
 ] as const
 
 /** The programs that Debian does not package, with the versions that the tests were written against. */
-const CONDA_PEERS = { consul: '1.7.3', nomad: '1.11.3' } as const
+const CONDA_PEERS = {
+  consul: '1.7.3',
+  nomad: '1.11.3',
+  traefik: '3.7.1',
+  coredns: '1.8.4',
+  etcd: '3.4.16',
+  'kubernetes-server': '1.34.3',
+  'kubernetes-client': '1.34.3',
+  'upstream-prometheus': '2.34.0', // Debian's build has no Consul discovery
+} as const
 
 /** The executables that are not named after their package. */
-const EXECUTABLES: Readonly<Record<string, string>> = { iproute2: 'ip', nftables: 'nft' }
+const EXECUTABLES: Readonly<Record<string, string>> = {
+  iproute2: 'ip',
+  nftables: 'nft',
+  'bind9-dnsutils': 'dig',
+  'kubernetes-server': 'kube-apiserver',
+  'kubernetes-client': 'kubectl',
+}
 
 /** A program that the interoperability tests need, by the name of its Debian or conda-forge package. */
 export type PeerProgram = (typeof DEBIAN_PEERS)[number] | keyof typeof CONDA_PEERS
@@ -58,6 +75,7 @@ export function findPeer(name: PeerProgram): string | undefined {
     )
     return [unpacked, ...commands].find(isExecutable)
   }
+  if (name === 'upstream-prometheus') return [join(CONDA_PREFIX, 'bin/prometheus')].find(isExecutable)
   const folders = [
     WRAPPERS,
     join(CONDA_PREFIX, 'bin'),
@@ -131,7 +149,7 @@ function fetchFromDebian(names: readonly PeerProgram[]): void {
 
 /** Creates the whole environment again, even if only one program is missing. */
 function fetchFromConda(): void {
-  const packages = Object.entries(CONDA_PEERS).map(([name, version]) => `${name}=${version}`)
+  const packages = Object.entries(CONDA_PEERS).map(([name, version]) => `${name.replace('upstream-', '')}=${version}`)
   const args = ['create', '--yes', '--prefix', CONDA_PREFIX, '--override-channels', '--channel', 'conda-forge']
   rmSync(CONDA_PREFIX, { recursive: true, force: true })
   execFileSync('micromamba', [...args, ...packages], { stdio: 'pipe', timeout: DOWNLOAD_TIMEOUT_MS })

@@ -1,0 +1,59 @@
+import type { Readable } from 'node:stream'
+
+/** One endpoint of the Consul-compatible API. */
+export interface ConsulRoute {
+  readonly methods: readonly ('GET' | 'PUT' | 'POST' | 'DELETE')[]
+  /** A path that ends with a slash is a prefix, such as `/v1/kv/`. The longest match wins. */
+  readonly path: string
+  /** The largest request body, in bytes. Default: 512 KiB. */
+  readonly maxBodyBytes?: number
+  /** Whether `?dc=` sends the request to another datacenter. Otherwise the parameter is ignored, as by `/v1/agent`. */
+  readonly isForwarded?: boolean
+  handle(request: ConsulRequest): ConsulResponse | Promise<ConsulResponse>
+}
+
+/** A request whose body has been read. It holds no socket, so that it can come from another datacenter. */
+export interface ConsulRequest {
+  readonly method: string
+  /** The percent-decoded path after the route's prefix. */
+  readonly rest: string
+  readonly query: URLSearchParams
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>
+  readonly body: Buffer
+  readonly isLoopback: boolean
+  readonly permissions: Permissions
+  /** Aborted when the client disconnects or the agent stops. */
+  readonly signal: AbortSignal
+}
+
+/** The response to a {@link ConsulRequest}. With neither `json` nor `body`, it is empty. */
+export interface ConsulResponse {
+  /** Default: 200. */
+  readonly status?: number
+  readonly headers?: Readonly<Record<string, string>>
+  /** Serialized as JSON. A bigint becomes a number with all of its digits. */
+  readonly json?: unknown
+  /** Sent as it is, by default as `text/plain`. */
+  readonly body?: string | Uint8Array | Readable
+}
+
+/** The kinds of resource that ACL rules cover. */
+export type AclResource = 'service' | 'node' | 'kv' | 'session' | 'event' | 'agent' | 'operator'
+
+/** What the token of a request allows. Write access includes read access. */
+export interface Permissions {
+  allows(resource: AclResource, name: string, access: 'read' | 'write'): boolean
+  /** @throws ConsulError 403 if {@link allows} is false. */
+  require(resource: AclResource, name: string, access: 'read' | 'write'): void
+}
+
+/** An error that is sent as Consul sends it: a status, and the message as plain text. */
+export class ConsulError extends Error {
+  readonly status: number
+
+  constructor(status: number, message: string) {
+    super(message)
+    this.name = 'ConsulError'
+    this.status = status
+  }
+}

@@ -1,0 +1,267 @@
+/** The health of a check, a service instance or a node. Only `critical` takes an instance out of service. */
+export type HealthStatus = 'passing' | 'warning' | 'critical'
+
+/** The latest result of a health check. The library does not run checks; the agent does. */
+export interface HealthCheck {
+  /** Unique among the checks of one service instance, or of one node. */
+  readonly id: string
+  readonly name: string
+  readonly status: HealthStatus
+  /** What the check reported, at most 4096 bytes. */
+  readonly output: string
+  readonly notes: string
+  /** The kind of check, such as `'http'` or `'ttl'`. */
+  readonly type: string
+}
+
+/** A {@link HealthCheck} in which `name` defaults to `id`, and the other optional fields to `''`. */
+export type HealthCheckInput = Pick<HealthCheck, 'id' | 'status'> & Partial<HealthCheck>
+
+/** An instance of a service, as its owner describes it. */
+export interface Service {
+  /** The name that clients look up. 1 to 255 bytes. */
+  readonly name: string
+  /** Unique on its node. 1 to 255 bytes. Default: `name`. */
+  readonly id: string
+  /** An IP address or a host name. Default: `''`, which stands for the address of the node. */
+  readonly address: string
+  /** Default: 0, for a service without a port. */
+  readonly port: number
+  readonly tags: readonly string[]
+  /** At most 64 pairs. */
+  readonly meta: Readonly<Record<string, string>>
+  /** The instance's relative share of traffic in each state, from 0 to 65535. Default: 1 and 1. */
+  readonly weights: { readonly passing: number; readonly warning: number }
+  /** Other addresses of the instance, such as `wan`. */
+  readonly taggedAddresses: Readonly<Record<string, { readonly address: string; readonly port: number }>>
+  /** Consul's `EnableTagOverride`. It is reported to clients, and has no effect. Default: `false`. */
+  readonly enableTagOverride: boolean
+  /** Whether federation copies the service to all datacenters at once, instead of on demand. Default: `false`. */
+  readonly replicate: boolean
+  readonly checks: readonly HealthCheck[]
+}
+
+/** The argument of {@link Catalog.register}. Only `name` is required. Encoded, it may have at most 64 KiB. */
+export interface ServiceRegistration extends Partial<Omit<Service, 'checks'>> {
+  readonly name: string
+  readonly checks?: readonly HealthCheckInput[]
+}
+
+/** A machine in the catalog, as its owner describes it. */
+export interface NodeDescription {
+  readonly name: string
+  /** A UUID for Consul's clients. Default: `''`. */
+  readonly id: string
+  /** An IP address or a host name, without a port. */
+  readonly address: string
+  readonly meta: Readonly<Record<string, string>>
+  readonly taggedAddresses: Readonly<Record<string, string>>
+  /** Checks that apply to all services of the node. */
+  readonly checks: readonly HealthCheck[]
+}
+
+/** The argument of {@link Catalog.updateNode}. */
+export interface NodeUpdate extends Partial<Omit<NodeDescription, 'name' | 'checks'>> {
+  readonly checks?: readonly HealthCheckInput[]
+}
+
+/** A machine that is not a member, such as a managed database, and all of its services. */
+export interface ExternalNode extends NodeUpdate {
+  readonly name: string
+  readonly address: string
+  readonly services?: readonly ServiceRegistration[]
+}
+
+/** When this node first saw a record and last saw it change, on the scale of {@link CatalogView.indexOf}. */
+export interface Indexed {
+  readonly createIndex: number
+  readonly modifyIndex: number
+}
+
+/** A machine in the catalog. The first of a member's `checks` is `serfHealth`, which is critical if it has failed. */
+export interface CatalogNode extends NodeDescription, Indexed {
+  readonly datacenter: string
+  /** The worst status of its `checks`. */
+  readonly status: HealthStatus
+}
+
+/** An instance of a service in the catalog. It is frozen. */
+export interface ServiceInstance extends Service, Indexed {
+  /** Where to connect: the instance's `address`, or else that of its node. */
+  readonly host: string
+  /** The worst status of its own `checks` and those of its node. */
+  readonly status: HealthStatus
+  readonly node: CatalogNode
+}
+
+/**
+ * A part of the catalog that can change.
+ *
+ * - `services`: the names and tags that `services()` returns.
+ * - `service:NAME`: the instances of one service. The name is in lowercase.
+ * - `nodes`: the list of nodes and their descriptions, without their checks.
+ * - `node:NAME`: one node, its checks and its instances.
+ * - `checks`: any check of any node or instance.
+ */
+export type CatalogResource = 'services' | `service:${string}` | 'nodes' | `node:${string}` | 'checks'
+
+/**
+ * Synchronous reads of a local copy of the catalog. Results are frozen, and a method returns the same object until its
+ * result changes, so a result can be the key of a `WeakMap` cache.
+ */
+export interface CatalogView {
+  readonly datacenter: string
+  /** Returns all nodes, sorted by name. */
+  nodes(): readonly CatalogNode[]
+  node(name: string): CatalogNode | undefined
+  /** Returns each service's name and the sorted union of its instances' tags, sorted by name. */
+  services(): ReadonlyMap<string, readonly string[]>
+  /** Returns a service's instances in any state, sorted by node name and id. The name is not case-sensitive. */
+  instances(service: string): readonly ServiceInstance[]
+  /** Returns a node's instances in any state, sorted by id. */
+  instancesOn(node: string): readonly ServiceInstance[]
+  /**
+   * Returns a number that increases whenever a resource changes, including when it disappears. It is close to the time
+   * of the change in microseconds since the Unix epoch, so it does not decrease when the process restarts.
+   */
+  indexOf(resource: CatalogResource): number
+  /** The highest index of any resource. */
+  readonly index: number
+  /**
+   * Calls a listener after each change, with the resources that changed.
+   * @returns A function that removes the listener.
+   */
+  subscribe(listener: (changed: ReadonlySet<CatalogResource>) => void): () => void
+}
+
+/** Selects and orders the instances of a service. */
+export interface InstanceQuery {
+  /** Only instances that have all of these tags. They are not case-sensitive. */
+  readonly tags?: readonly string[] | undefined
+  /**
+   * `true` selects only passing instances, and `false` all instances, including critical ones. Default: passing and
+   * warning instances.
+   */
+  readonly passing?: boolean | undefined
+  /** Sorts by estimated round-trip time from this node (`true`) or from the named member. Default: by node name. */
+  readonly near?: boolean | string | undefined
+}
+
+/** Options for {@link Catalog.discover}. */
+export interface DiscoverOptions extends InstanceQuery {
+  /** How long to wait for this node's first copy of the catalog, in milliseconds. Default: 10000. */
+  readonly timeoutMs?: number | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Options for {@link Catalog.watch}. */
+export interface WatchOptions extends InstanceQuery {
+  /** Ends the iterator. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Options for the `catalog` plugin. */
+export interface CatalogOptions {
+  /** The name of this cluster: 1 to 63 lowercase letters, digits, `-` and `_`. Default: `'dc1'`. */
+  readonly datacenter?: string | undefined
+  /** How long this node's instances stay listed when it restarts, in milliseconds. Default: 15000. */
+  readonly restartGraceMs?: number | undefined
+}
+
+/** `node.catalog`: the services of all members. */
+export interface Catalog {
+  /**
+   * Adds a service instance to this node, or replaces the one with the same id. This node sees it at once, and the others
+   * shortly afterwards. Registering an unchanged instance does nothing.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_TOO_LARGE` if the instance exceeds 64 KiB, or all of this node's entries
+   *   16 MiB; `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [catalog()] })
+   * node.catalog.register({ name: 'orders', port: 8080, tags: ['v2'] })
+   */
+  register(service: ServiceRegistration): void
+  /**
+   * Removes one of this node's instances.
+   *
+   * @returns Whether it was registered.
+   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
+   */
+  deregister(id: string): boolean
+  /**
+   * Reports the health of one of this node's instances, as its check `service:ID`.
+   *
+   * @throws {HearsayError} `ERR_NO_SUCH_SERVICE`, `ERR_BAD_OPTION` or `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [catalog()] })
+   * node.catalog.register({ name: 'orders', port: 8080 })
+   * node.catalog.setStatus('orders', 'critical', 'the database is unreachable')
+   */
+  setStatus(id: string, status: HealthStatus, output?: string): void
+  /**
+   * Returns the instances of a service from this node's copy of the catalog. It waits only until the first copy has
+   * arrived, so an empty array means that there are no such instances.
+   *
+   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` if the first copy did not arrive in time; `ERR_BAD_OPTION`;
+   *   `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [catalog()] })
+   * const [nearest] = await node.catalog.discover('orders', { tags: ['v2'], near: true })
+   * if (nearest) console.log(`${nearest.host}:${nearest.port}`)
+   */
+  discover(name: string, options?: DiscoverOptions): Promise<readonly ServiceInstance[]>
+  /**
+   * Yields what {@link discover} would return, first as soon as it is known and then whenever it changes. A slow consumer
+   * skips to the latest result. The iterator ends when the signal aborts or the node closes.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [catalog()] })
+   * for await (const instances of node.catalog.watch('orders')) console.log(instances.map(({ host }) => host))
+   */
+  watch(name: string, options?: WatchOptions): AsyncIterableIterator<readonly ServiceInstance[]>
+  /**
+   * Changes this node's description. Fields that are left out keep their values.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_TOO_LARGE` or `ERR_CLOSED`.
+   */
+  updateNode(update: NodeUpdate): void
+  /**
+   * Lists a machine that is not a member, or replaces its description and all of its services. Only the differences are
+   * gossiped. It shares this node's fate: it turns critical if this node fails, unless another member lists it too.
+   *
+   * With `gossip: false`, only this node lists it, and it has no `serfHealth` check.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_TOO_LARGE` or `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [catalog()] })
+   * node.catalog.registerNode({ name: 'rds', address: 'db.example.com', services: [{ name: 'postgres', port: 5432 }] })
+   */
+  registerNode(node: ExternalNode, options?: { readonly gossip?: boolean | undefined }): void
+  /**
+   * Removes a machine that this node listed with {@link registerNode}.
+   *
+   * @returns Whether it was listed.
+   */
+  deregisterNode(name: string): boolean
+  /**
+   * Tells the cluster that the next `node.leave()` is a restart, during which the services keep running. They then stay
+   * listed and healthy for `restartGraceMs`, instead of being removed.
+   */
+  announceRestart(): void
+  /** Whether the first copy of the catalog has arrived. Until then, {@link view} is incomplete. */
+  readonly isReady: boolean
+  /**
+   * Resolves when {@link isReady} is true.
+   *
+   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` after `timeoutMs` (default: 10000); `ERR_ABORTED`; `ERR_CLOSED`.
+   */
+  ready(options?: Pick<DiscoverOptions, 'timeoutMs' | 'signal'>): Promise<void>
+  /** All nodes and services, for synchronous reads. */
+  readonly view: CatalogView
+}
+
+/** What the `catalog` plugin adds to a node. */
+export interface CatalogApi {
+  readonly catalog: Catalog
+}
