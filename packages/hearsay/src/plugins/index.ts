@@ -73,6 +73,20 @@ export {
   type SingletonOptions,
   type SingletonTask,
 } from './singleton/index.ts'
+export type {
+  StrongCallOptions,
+  StrongChange,
+  StrongEntry,
+  StrongGuard,
+  StrongLease,
+  StrongOperation,
+  StrongRange,
+  StrongResult,
+  StrongSnapshot,
+  StrongStatus,
+  StrongStore,
+  StrongTransaction,
+} from './strong-store/api.ts'
 export {
   rumor,
   type ReceivedRumor,

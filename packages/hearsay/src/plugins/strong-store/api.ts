@@ -1,0 +1,135 @@
+/** One key, or all keys that start with a prefix. The empty prefix selects all keys. */
+export type StrongRange = { readonly key: string } | { readonly prefix: string }
+
+/** A key and its value in a {@link StrongStore}. */
+export interface StrongEntry {
+  readonly key: string
+  readonly value: Uint8Array
+  /** The revision of the transaction that created the key. A key that is deleted and put again gets a new one. */
+  readonly createRevision: number
+  /** The revision of the transaction that last put the key. */
+  readonly modRevision: number
+  /** The lease with which the key is deleted, if any. */
+  readonly lease: string | undefined
+}
+
+/**
+ * A condition of a transaction.
+ *
+ * - `{ key, modRevision }` and `{ key, createRevision }`: the key has exactly this revision. 0 means that it is absent.
+ * - `{ prefix, maxModRevision }`: no key with this prefix was put after this revision. As in etcd, it does not notice
+ *   deletions; guard a key itself for that.
+ */
+export type StrongGuard =
+  | { readonly key: string; readonly modRevision: number }
+  | { readonly key: string; readonly createRevision: number }
+  | { readonly prefix: string; readonly maxModRevision: number }
+
+/** A step of a transaction. A `get` sees the steps before it. A `put` without `lease` detaches the key from its lease. */
+export type StrongOperation =
+  | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array; readonly lease?: string | undefined }
+  | ({ readonly type: 'delete' } & StrongRange)
+  | ({ readonly type: 'get' } & StrongRange)
+
+/**
+ * Operations that are applied together if all guards hold. The limits are etcd's defaults: at most 128 guards, 128
+ * operations and 1 MiB of keys and values. A key that is put cannot be put again or deleted in the same transaction.
+ */
+export interface StrongTransaction {
+  readonly guards?: readonly StrongGuard[] | undefined
+  readonly operations: readonly StrongOperation[]
+}
+
+/** The result of {@link StrongStore.transact}. */
+export interface StrongResult {
+  /** Whether all guards held. Otherwise nothing was changed. */
+  readonly succeeded: boolean
+  /** The store's revision afterward. It is the `modRevision` of the keys that were put. */
+  readonly revision: number
+  /** For each operation, the entries that a `get` found, and otherwise none. Empty unless `succeeded`. */
+  readonly results: readonly (readonly StrongEntry[])[]
+}
+
+/** The result of {@link StrongStore.read}. */
+export interface StrongSnapshot {
+  /** The revision of the whole store at the time of the read. At least 1. */
+  readonly revision: number
+  /** Sorted by the UTF-8 bytes of their keys. */
+  readonly entries: readonly StrongEntry[]
+}
+
+/** A change that {@link StrongStore.watch} reports. The changes of one transaction have the same revision. */
+export interface StrongChange {
+  readonly key: string
+  readonly revision: number
+  /** The new entry, or `undefined` if the key was deleted. */
+  readonly entry: StrongEntry | undefined
+}
+
+/** The result of {@link StrongStore.grantLease}. */
+export interface StrongLease {
+  readonly id: string
+  /** The time to live in milliseconds. It can be longer than requested: etcd rounds up to seconds, and to about 2 s. */
+  readonly ttlMs: number
+}
+
+/** The result of {@link StrongStore.status}. Addresses are `host:port`. */
+export interface StrongStatus {
+  /** The server that orders the writes, or `undefined` while there is none. */
+  readonly leader: string | undefined
+  /** All servers, including the leader. */
+  readonly peers: readonly string[]
+}
+
+/** Options for each call to a {@link StrongStore}. */
+export interface StrongCallOptions {
+  /** The deadline of the call, including its retries, in milliseconds. Default: 5000. */
+  readonly timeoutMs?: number | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * A linearizable key-value store with transactions, leases and watches, modeled on etcd. Each transaction that changes
+ * something increases the store's revision. Revisions never decrease, and can skip numbers.
+ *
+ * A call that rejects with `ERR_OUTCOME_UNKNOWN` may have been applied, or may still be. With any other code it was not
+ * applied: `ERR_UNAVAILABLE` (the store could not be reached in time), `ERR_ABORTED`, `ERR_BAD_OPTION`, `ERR_TOO_LARGE`,
+ * `ERR_STORE_FULL`, `ERR_NO_SUCH_LEASE` or `ERR_CLOSED`.
+ */
+export interface StrongStore {
+  /** Returns the entries in a range. It sees every write that was acknowledged before the call. */
+  read(range: StrongRange, options?: StrongCallOptions): Promise<StrongSnapshot>
+  /**
+   * Applies a transaction atomically, and resolves once it is durable. It is never sent twice.
+   *
+   * @throws {HearsayError} `ERR_OUTCOME_UNKNOWN`; `ERR_NO_SUCH_LEASE` if a `put` names a lease that has ended.
+   */
+  transact(transaction: StrongTransaction, options?: StrongCallOptions): Promise<StrongResult>
+  /**
+   * Creates a lease. When it expires or is revoked, its keys are deleted in one revision. It can expire late, but not
+   * before `ttlMs` after the start of the call that granted or last renewed it.
+   *
+   * @param ttlMs - From 1000 to 604,800,000 (7 days).
+   */
+  grantLease(ttlMs: number, options?: StrongCallOptions): Promise<StrongLease>
+  /** Restarts a lease's time to live. Resolves to `false` if the lease has ended. */
+  renewLease(id: string, options?: StrongCallOptions): Promise<boolean>
+  /** Ends a lease and deletes its keys. Does nothing if it has already ended. */
+  revokeLease(id: string, options?: StrongCallOptions): Promise<void>
+  /**
+   * Yields the changes in a range that have a revision above `afterRevision`, in order, without gaps or duplicates, in
+   * batches that are not empty and do not split a transaction. It waits while the store is unreachable, and ends when the
+   * signal aborts or the store closes.
+   *
+   * @throws {HearsayError} `ERR_COMPACTED` if the store no longer has those changes, or has not reached that revision.
+   *   Read again, and watch from the revision of that read.
+   */
+  watch(
+    range: StrongRange,
+    options: { readonly afterRevision: number; readonly signal?: AbortSignal | undefined },
+  ): AsyncIterableIterator<readonly StrongChange[]>
+  /** Returns the store's servers and their leader. */
+  status(options?: StrongCallOptions): Promise<StrongStatus>
+  /** Ends all calls and watches. Leases are not revoked. */
+  close(): Promise<void>
+}
