@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { AgentClient } from './agent-client.ts'
 import { CliError } from './exit-codes.ts'
+import { followConsul } from './follow-consul.ts'
 
 let server: Server | undefined
 
@@ -147,5 +148,49 @@ describe('AgentClient', () => {
     await waitUntil('both responses have started', () => started === 2)
     end.abort(new Error('enough'))
     for (const promise of pending) await expect(promise).rejects.toThrow('enough')
+  })
+})
+
+describe('AgentClient on Consul-compatible routes', () => {
+  it('sends paths and bytes unchanged', async () => {
+    const client = await startClient((request, response) => {
+      response.write(`${request.method} ${request.url} `)
+      request.pipe(response)
+    })
+    const options = { method: 'PUT', query: { raw: '', dc: undefined }, body: Buffer.from('"x') }
+    expect((await client.consul('/v1/kv/a/../b', options)).body.toString()).toBe('PUT /v1/kv/a/../b?raw= "x')
+  })
+
+  it('maps plain-text errors to exit codes, unless their status is accepted', async () => {
+    const client = await startClient(({ url = '' }, response) => response.writeHead(+url.slice(1)).end('no\u001b\n'))
+    for (const [status, exitCode] of Object.entries({ 400: 2, 403: 6, 404: 3, 500: 1 }))
+      expect(await failure(client.consul(`/${status}`))).toEqual([exitCode, 'no\\u001b'])
+    expect((await client.consul('/404', { accept: [404] })).status).toBe(404)
+  })
+
+  it('times out even with a signal', async () => {
+    const client = await startClient(() => {}, 50)
+    expect((await failure(client.consul('/v1/kv/a', { signal: new AbortController().signal })))[0]).toBe(124)
+  })
+
+  it('follows a blocking query through unchanged results and an outage, until it is aborted', async () => {
+    const bodies = ['a', 'a', undefined, undefined, 'b']
+    const indexes: (string | null)[] = []
+    const client = await startClient(({ url = '' }, response) => {
+      const count = indexes.push(new URL(url, 'http://agent').searchParams.get('index'))
+      if (count > bodies.length) end.abort(new Error('enough'))
+      else if (bodies[count - 1] === undefined) response.destroy()
+      else response.writeHead(200, { 'x-consul-index': count }).end(bodies[count - 1])
+    })
+    const end = new AbortController()
+    const seen: unknown[] = []
+    const onOutage = (error?: CliError): void => void seen.push(error?.exitCode ?? 'back')
+    const follow = async (): Promise<void> => {
+      for await (const { body } of followConsul(client, '/v1/kv/a', { signal: end.signal, onOutage }))
+        seen.push(body.toString())
+    }
+    await expect(follow()).rejects.toThrow('enough')
+    expect(seen).toEqual(['a', 5, 'back', 'b'])
+    expect(indexes).toEqual([null, '1', '2', null, null, '5'])
   })
 })

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import { buffer } from 'node:stream/consumers'
 import type { KeySelection, Delivery, OrderName, OverflowPolicy, QueryOptions, RemoveOptions } from 'hearsay'
 import { escapeForTerminal } from 'hearsay/internal/base'
 import type {
@@ -53,6 +54,7 @@ import {
   type RequestOptions,
   type Upload,
 } from './agent-connection.ts'
+import { ConsulReply } from './consul-reply.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 import { jsonLines } from './json-lines.ts'
 import { maxLeaveMs } from './leave-outcome.ts'
@@ -86,6 +88,16 @@ export interface TagChanges {
 }
 
 type Query = Readonly<Record<string, string | readonly string[] | undefined>>
+
+/** The parts of a request to a Consul-compatible route. */
+export interface ConsulRequestOptions extends RequestOptions {
+  /** Undefined parameters are left out. A flag such as `recurse` is the empty string. */
+  readonly query?: Query
+  /** Error statuses to return instead of throwing, such as 404 for a missing key. */
+  readonly accept?: readonly number[]
+  /** Time that the agent may block for, in addition to the client's timeout. */
+  readonly waitMs?: number
+}
 
 /**
  * A client for the agent's HTTP API.
@@ -321,6 +333,32 @@ export class AgentClient {
     return this.#stream('query', { method: 'POST', body: { name, payloadBase64: base64(payload), ...options } })
   }
 
+  /**
+   * Calls a Consul-compatible route. The timeout applies even if there is a signal.
+   * @param path - The whole path, percent-encoded, such as `/v1/catalog/services`.
+   */
+  consul(path: string, options: ConsulRequestOptions = {}): Promise<ConsulReply> {
+    const { method = 'GET', query = {}, body, accept = [], waitMs = 0, signal } = options
+    const exchange = async (deadline: AbortSignal): Promise<ConsulReply> => {
+      const response = await this.#connect(method, withQuery(path, query), body, deadline)
+      const bytes = await buffer(response).catch((error: unknown) => {
+        throw deadline.aborted ? deadline.reason : this.#connectionLost(error)
+      })
+      const reply = new ConsulReply(response, bytes, this.address)
+      if (reply.isOk || accept.includes(reply.status)) return reply
+      throw toNativeError(bytes.toString()) ?? reply.toError()
+    }
+    return this.#withTimeout(async (timeout) => {
+      signal?.throwIfAborted()
+      const either = new AbortController()
+      const abort = ({ target }: Event): void => either.abort((target as AbortSignal).reason)
+      for (const source of [signal, timeout]) source?.addEventListener('abort', abort)
+      return exchange(either.signal).finally(() => {
+        for (const source of [signal, timeout]) source?.removeEventListener('abort', abort)
+      })
+    }, this.#timeoutMs + waitMs)
+  }
+
   async *#stream<T>(path: string, { method = 'GET', body, signal }: RequestOptions = {}): AsyncGenerator<T> {
     const response = await this.#send(method, path, body, signal)
     try {
@@ -359,19 +397,16 @@ export class AgentClient {
 
   /** Sends a request, and resolves with the response once a successful status has arrived. */
   async #send(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<IncomingMessage> {
-    const response = await new AgentConnection(this.address, this.#access)
-      .send(path, { method, body, signal })
-      .catch((error: unknown) => this.#failToConnect(error, signal))
+    const response = await this.#connect(method, path, body, signal)
     const { statusCode = 0 } = response
-    if (statusCode < 200 || statusCode > 299) throw await this.#toError(response)
-    return response
+    if (statusCode >= 200 && statusCode <= 299) return response
+    throw toNativeError(await readText(response).catch(() => '')) ?? notAnAgent(this.address)
   }
 
-  async #toError(response: IncomingMessage): Promise<CliError> {
-    const body = parseObject(await readText(response).catch(() => '')) as Partial<ErrorResponse> | undefined
-    const { code, message }: Partial<ErrorResponse['error']> = body?.error ?? {}
-    if (typeof code !== 'string' || typeof message !== 'string') return notAnAgent(this.address)
-    return new CliError(EXIT_CODES[code] ?? EXIT.failed, escapeForTerminal(message))
+  #connect(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<IncomingMessage> {
+    return new AgentConnection(this.address, this.#access)
+      .send(path, { method, body, signal })
+      .catch((error: unknown) => this.#failToConnect(error, signal))
   }
 
   #failToConnect(cause: unknown, signal: AbortSignal | undefined): never {
@@ -388,6 +423,14 @@ export class AgentClient {
 
 /** Longer than any request should take: a join takes as long as its slowest seed. */
 const REQUEST_TIMEOUT_MS = 60_000
+
+/** Returns undefined if the text is not an error body of the native API. */
+function toNativeError(text: string): CliError | undefined {
+  const body = parseObject(text) as Partial<ErrorResponse> | undefined
+  const { code, message }: Partial<ErrorResponse['error']> = body?.error ?? {}
+  if (typeof code !== 'string' || typeof message !== 'string') return undefined
+  return new CliError(EXIT_CODES[code] ?? EXIT.failed, escapeForTerminal(message))
+}
 
 function withQuery(path: string, query: Query): string {
   const defined = Object.entries(query).flatMap(([name, values = []]) =>

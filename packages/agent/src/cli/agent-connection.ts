@@ -28,7 +28,7 @@ export class Upload {
   }
 }
 
-/** The method, body and abort signal of a request. The body is sent as JSON, unless it is an {@link Upload}. */
+/** The method, body and abort signal of a request. The body is sent as JSON, unless it is bytes or an {@link Upload}. */
 export interface RequestOptions {
   readonly method?: string
   readonly body?: unknown
@@ -66,7 +66,10 @@ export class AgentConnection {
     Object.assign(this.#pool, { createConnection: this.#connectOnce.bind(this) })
   }
 
-  /** Authenticates, sends the request and resolves with the response. The connection closes with the response. */
+  /**
+   * Authenticates, sends the request and resolves with the response. The connection closes with the response.
+   * @param path - Relative to `/v1/hearsay/`, unless it starts with a slash.
+   */
   async send(path: string, options: RequestOptions): Promise<IncomingMessage> {
     try {
       const token = await this.authenticate(options.signal)
@@ -117,15 +120,18 @@ export class AgentConnection {
   #request(path: string, { method, body, signal }: RequestOptions, headers: object): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
       const options = { method, signal, headers: { ...headers, ...bodyHeaders(body) }, agent: this.#pool }
-      const outgoing = request(`http://${this.#address}/v1/hearsay/${path}`, options, resolve).on('error', reject)
+      // The path is not part of the URL, because parsing would resolve the dots of a key such as `a/../b`.
+      const target = { path: path.startsWith('/') ? path : `/v1/hearsay/${path}` }
+      const outgoing = request(`http://${this.#address}`, { ...options, ...target }, resolve).on('error', reject)
       if (body instanceof Upload) pipeline(body.chunks, outgoing).catch(reject)
-      else outgoing.end(body === undefined ? undefined : JSON.stringify(body))
+      else outgoing.end(body === undefined || body instanceof Uint8Array ? body : JSON.stringify(body))
     })
   }
 }
 
 function bodyHeaders(body: unknown): object {
-  if (body instanceof Upload) return { 'content-type': 'application/octet-stream', 'content-length': body.bytes }
+  const bytes = body instanceof Upload ? body.bytes : body instanceof Uint8Array ? body.length : undefined
+  if (bytes !== undefined) return { 'content-type': 'application/octet-stream', 'content-length': bytes }
   return body === undefined ? {} : { 'content-type': 'application/json' }
 }
 

@@ -1,0 +1,62 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { AgentClient, ConsulRequestOptions } from './agent-client.ts'
+import type { ConsulReply } from './consul-reply.ts'
+import { CliError } from './exit-codes.ts'
+
+/** Options of {@link followConsul}. */
+export interface FollowConsulOptions extends Pick<ConsulRequestOptions, 'query' | 'accept' | 'signal'> {
+  /**
+   * Called when a request after the first fails, and with undefined when one succeeds again. It may throw to stop.
+   * Default: a note on standard error.
+   */
+  readonly onOutage?: (error: CliError | undefined) => void
+}
+
+/** Short, because this is how long a frozen agent goes unnoticed, in addition to the client's timeout. */
+const WAIT_MS = 30_000
+const MIN_DELAY_MS = 100
+const MAX_DELAY_MS = 2000
+
+/**
+ * Yields the current result of a blocking query, and then each different result.
+ *
+ * The next request is sent when the consumer asks for it, so changes in between are coalesced. An error of the first
+ * request is thrown. Later errors are retried with backoff, which outlasts a restart of the agent.
+ *
+ * @throws The abort reason, when the signal aborts.
+ */
+export async function* followConsul(
+  client: AgentClient,
+  path: string,
+  { onOutage = noteOutage, ...options }: FollowConsulOptions = {},
+): AsyncGenerator<ConsulReply, never> {
+  const { query, signal } = options
+  const pause = (ms: number): Promise<void> => sleep(ms, undefined, { signal }).catch(() => signal?.throwIfAborted())
+  const next = async (index: string | undefined): Promise<ConsulReply> => {
+    for (let failures = 0; ; failures++) {
+      // After a failure the query does not block, so that the end of the outage is reported at once.
+      const blocking = failures === 0 ? { index, wait: `${WAIT_MS}ms` } : {}
+      try {
+        const reply = await client.consul(path, { ...options, query: { ...query, ...blocking }, waitMs: WAIT_MS })
+        if (failures > 0) onOutage(undefined)
+        return reply
+      } catch (error) {
+        if (signal?.aborted === true || !(error instanceof CliError)) throw error
+        if (failures === 0) onOutage(error)
+        await pause(Math.min(MIN_DELAY_MS * 2 ** failures, MAX_DELAY_MS))
+      }
+    }
+  }
+  let last = await client.consul(path, options)
+  yield last
+  for (;;) {
+    const reply = await next(last.index)
+    if (reply.status !== last.status || !reply.body.equals(last.body)) yield reply
+    else await pause(MIN_DELAY_MS)
+    last = reply
+  }
+}
+
+function noteOutage(error: CliError | undefined): void {
+  process.stderr.write(`hearsay: ${error === undefined ? 'the agent responds again' : `${error.message}; retrying`}\n`)
+}
