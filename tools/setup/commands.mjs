@@ -44,6 +44,10 @@ export const commands = {
     await prepare('packages', 'scripts')
     await exec('.build/tools/lint.js', args)
   },
+  async openapi(args) {
+    await prepare('scripts')
+    await exec('.build/tools/openapi.js', args)
+  },
   async build() {
     await prepare('packages')
   },

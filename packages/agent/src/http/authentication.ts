@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
-import * as v from 'valibot'
 import type { AgentAccess } from '../access/agent-access.ts'
+import { identityQuery } from './bodies.ts'
 import { RequestError } from './request-error.ts'
 import { SCHEMA, type Versioned } from './responses.ts'
 import { validate } from './validate.ts'
@@ -20,10 +20,6 @@ const OPEN_ROUTES: ReadonlySet<string | undefined> = new Set([
   '/v1/hearsay/health/ready',
   '/v1/hearsay/identity',
 ])
-
-const identityQuery = v.strictObject({
-  challenge: v.pipe(v.string(), v.regex(/^[\w-]{16,128}$/, 'must be 16 to 128 base64url characters')),
-})
 
 /** Requires `Authorization: Bearer TOKEN` on every route that is not listed as open, and adds `GET identity`. */
 export function requireToken(http: FastifyInstance, access: AgentAccess): void {

@@ -172,3 +172,42 @@ export const traceQuery: v.GenericSchema<unknown, { id: string; timeoutMs?: numb
   id: v.string(),
   timeoutMs: v.optional(v.pipe(v.string(), v.toNumber(), v.minValue(0), v.maxValue(MAX_TRACE_MS))),
 })
+
+const memberName = v.pipe(v.string(), v.maxLength(512))
+const flag = v.optional(v.picklist(['true', 'false']), 'false')
+const ringName = v.pipe(v.string(), v.maxLength(100))
+
+/** `GET why`. */
+export const whyQuery: v.GenericSchema<unknown, { node: string; all: 'true' | 'false' }> = v.strictObject({
+  node: memberName,
+  all: flag,
+})
+
+/** `GET view`. */
+export const viewQuery: v.GenericSchema<unknown, { of: string }> = v.strictObject({ of: memberName })
+
+/** `GET ring`. */
+export const ringQuery: v.GenericSchema<unknown, { name: string }> = v.strictObject({ name: ringName })
+
+/** `GET ring/owners`. */
+export const ownersQuery: v.GenericSchema<unknown, { name: string; key: string; count: string }> = v.strictObject({
+  name: ringName,
+  key: v.string(),
+  count: v.optional(v.pipe(v.string(), v.regex(/^[1-9]\d?$/, 'must be from 1 to 99')), '3'),
+})
+
+/** `GET keys`. */
+export const keysQuery: v.GenericSchema<unknown, { reveal: 'true' | 'false' }> = v.strictObject({ reveal: flag })
+
+/** `POST keys/install`, `keys/use` and `keys/remove`. A 32-byte key is 44 characters in base64. */
+export const keyBody: v.GenericSchema<unknown, { key: string }> = v.strictObject({
+  key: v.pipe(v.string(), v.maxLength(64)),
+})
+
+/** `POST keys/rotate`. */
+export const emptyBody: v.GenericSchema<unknown, object> = v.strictObject({})
+
+/** `GET identity`. */
+export const identityQuery: v.GenericSchema<unknown, { challenge: string }> = v.strictObject({
+  challenge: v.pipe(v.string(), v.regex(/^[\w-]{16,128}$/, 'must be 16 to 128 base64url characters')),
+})

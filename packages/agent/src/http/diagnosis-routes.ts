@@ -1,11 +1,11 @@
 import type { FastifyInstance } from 'fastify'
-import * as v from 'valibot'
 import type { HearsayNode } from 'hearsay'
 import { compareViews, type ViewComparison, fetchView } from '../diagnosis/compare-views.ts'
 import { diagnose } from '../diagnosis/doctor.ts'
 import { gatherFindings } from '../diagnosis/findings.ts'
 import { processReport } from '../diagnosis/process-report.ts'
 import { explainMember } from '../diagnosis/why.ts'
+import { viewQuery, whyQuery } from './bodies.ts'
 import type {
   DebugResponse,
   DoctorResponse,
@@ -18,10 +18,6 @@ import type {
 import { RequestError } from './request-error.ts'
 import { SCHEMA } from './responses.ts'
 import { validate } from './validate.ts'
-
-const name = v.pipe(v.string(), v.maxLength(512))
-const whyQuery = v.strictObject({ node: name, all: v.optional(v.picklist(['true', 'false']), 'false') })
-const viewQuery = v.strictObject({ of: name })
 
 /** The parts of the agent that the diagnostic routes use. */
 interface DiagnosisTarget {

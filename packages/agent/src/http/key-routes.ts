@@ -1,22 +1,15 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import * as v from 'valibot'
 import type { HearsayNode } from 'hearsay'
+import { emptyBody, keyBody, keysQuery } from './bodies.ts'
 import type { KeysResponse, RotationLine } from './key-responses.ts'
 import { LineStream } from './line-stream.ts'
 import { SCHEMA } from './responses.ts'
 import { validate } from './validate.ts'
 
-/** A 32-byte key is 44 characters in base64. */
-const MAX_CHARACTERS = 64
-
-const listQuery = v.strictObject({ reveal: v.optional(v.picklist(['true', 'false']), 'false') })
-const keyBody = v.strictObject({ key: v.pipe(v.string(), v.maxLength(MAX_CHARACTERS)) })
-const rotateBody = v.strictObject({})
-
 /** Adds the routes for listing and changing the cluster's encryption keys. */
 export function addKeyRoutes(http: FastifyInstance, { keys }: HearsayNode): void {
   http.get('/v1/hearsay/keys', (request): Promise<KeysResponse> => {
-    const { reveal } = validate(listQuery, request.query)
+    const { reveal } = validate(keysQuery, request.query)
     return keys.list({ reveal: reveal === 'true' }).then((report) => ({ schema: SCHEMA, ...report }))
   })
   for (const action of ['install', 'use', 'remove'] as const) {
@@ -26,7 +19,7 @@ export function addKeyRoutes(http: FastifyInstance, { keys }: HearsayNode): void
     })
   }
   http.post('/v1/hearsay/keys/rotate', (request, reply) => {
-    validate(rotateBody, request.body)
+    validate(emptyBody, request.body)
     return sendSteps(keys.rotate(), reply)
   })
 }

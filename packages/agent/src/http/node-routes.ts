@@ -1,3 +1,4 @@
+import { createRequire } from 'node:module'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { HearsayNode, LeaveResult, NodeEvent } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
@@ -16,6 +17,7 @@ import {
   type JoinResponse,
   type LeaveResponse,
   type MembersResponse,
+  type OpenApiDocument,
   type RemoveResponse,
   SCHEMA,
   type StatsResponse,
@@ -88,6 +90,10 @@ function addReadRoutes(http: FastifyInstance, agent: RouteTarget): void {
   http.get('/v1/hearsay/stats', (): StatsResponse => ({ schema: SCHEMA, ...node.stats() }))
   http.get('/v1/hearsay/info', (): InfoResponse => agent.info())
   http.get('/v1/hearsay/status', (): StatusResponse => agent.status())
+  http.get(
+    '/v1/hearsay/openapi.json',
+    (): OpenApiDocument => createRequire(import.meta.url)('hearsay-agent/openapi.json'),
+  )
   http.get('/v1/hearsay/events', (request, reply) => {
     const { types } = validate(eventsQuery, request.query)
     return sendEvents(node, reply, types === undefined ? undefined : parseTypes(types))

@@ -136,6 +136,25 @@ export interface LeaveResponse extends Versioned, LeaveResult {
   readonly left: true
 }
 
+/** `GET health/live`. */
+export interface LiveResponse extends Versioned {
+  readonly live: true
+}
+
+/** `GET health/ready`. */
+export interface ReadyResponse extends Versioned {
+  readonly ready: boolean
+  /** Why the agent is not ready. */
+  readonly reason?: string
+}
+
+/** `GET openapi.json`. */
+export interface OpenApiDocument {
+  /** The version of the OpenAPI specification. */
+  readonly openapi: string
+  readonly [field: string]: unknown
+}
+
 /** The body of an error response. */
 export interface ErrorResponse extends Versioned {
   readonly error: { readonly code: string; readonly message: string }

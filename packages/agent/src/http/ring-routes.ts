@@ -2,7 +2,8 @@ import { setImmediate as yieldToEventLoop, setTimeout as sleep } from 'node:time
 import type { FastifyInstance } from 'fastify'
 import type { HearsayNode } from 'hearsay'
 import { describeRings, type RingDescription, type RingParticipant, SHARD_COUNT, shardOf } from 'hearsay/internal'
-import * as v from 'valibot'
+import type { InferOutput } from 'valibot'
+import { ownersQuery, ringQuery } from './bodies.ts'
 import { RequestError } from './request-error.ts'
 import { SCHEMA, type Versioned } from './responses.ts'
 import { validate } from './validate.ts'
@@ -50,13 +51,6 @@ export interface RingOwnersResponse extends Surveyed {
 }
 
 const LOAD_WINDOW_MS = 1000
-const name = v.pipe(v.string(), v.maxLength(100))
-const ringQuery = v.strictObject({ name })
-const ownersQuery = v.strictObject({
-  name,
-  key: v.string(),
-  count: v.optional(v.pipe(v.string(), v.regex(/^[1-9]\d?$/, 'must be from 1 to 99')), '3'),
-})
 
 /** Adds the routes that describe the cluster's rings. The agent is not in any ring, so it asks the members. */
 export function addRingRoutes(http: FastifyInstance, node: HearsayNode): void {
@@ -106,7 +100,7 @@ async function measureRing(node: HearsayNode, query: { name: string }): Promise<
   return { schema: SCHEMA, name: ring.name, maxOverMean, members, silent: ring.silent }
 }
 
-async function findOwners(node: HearsayNode, query: v.InferOutput<typeof ownersQuery>): Promise<RingOwnersResponse> {
+async function findOwners(node: HearsayNode, query: InferOutput<typeof ownersQuery>): Promise<RingOwnersResponse> {
   const { key, count } = query
   const { placement, silent } = await findRing(node, query.name)
   const owners = placement

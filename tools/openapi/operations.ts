@@ -1,0 +1,93 @@
+import type { GenericSchema } from 'valibot'
+import * as node from '../../packages/agent/src/http/bodies.ts'
+import * as store from '../../packages/agent/src/http/store-bodies.ts'
+
+/** What a route takes besides its path, and how it differs from a JSON route that needs a token. */
+export interface Details {
+  readonly query?: GenericSchema
+  readonly body?: GenericSchema | 'bytes'
+  readonly isOpen?: boolean
+  /** Another status with the same body as 200. */
+  readonly alsoStatus?: number
+}
+
+/**
+ * One route. The response is the name of a type that `hearsay-agent` exports, or `bytes`. A name that ends with `Line`
+ * stands for a stream of such lines.
+ */
+export type Operation = readonly [route: string, response: string, summary: string, details?: Details]
+
+/** The routes under `/v1/hearsay/`, by tag. */
+// biome-ignore format: one route per line
+export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
+  Membership: [
+    ['GET members', 'MembersResponse', 'List the members'],
+    ['POST join', 'JoinResponse', 'Join a cluster', { body: node.joinBody }],
+    ['POST leave', 'LeaveResponse', 'Leave the cluster and stop the agent'],
+    ['POST remove', 'RemoveResponse', 'Remove a failed member', { body: node.removeBody }],
+    ['GET tags', 'TagsResponse', "Get the agent's tags"],
+    ['PUT tags', 'TagsResponse', 'Replace all tags', { body: node.tagsBody }],
+    ['PATCH tags', 'TagsResponse', 'Set and delete tags', { body: node.tagChangesBody }],
+    ['GET rtt', 'RttResponse', 'Estimate the round-trip time between two members', { query: node.rttQuery }],
+    ['GET coordinates', 'CoordinatesResponse', 'List the network coordinates'],
+  ],
+  Messages: [
+    ['GET events', 'EventLine', 'Stream node events', { query: node.eventsQuery }],
+    ['POST event', 'EventResponse', 'Send a user event', { body: node.eventBody }],
+    ['POST publish', 'PublishResponse', 'Publish a message to a topic', { body: node.publishBody }],
+    ['GET subscribe', 'TopicLine', 'Subscribe to a topic', { query: node.subscribeQuery }],
+    ['GET trace', 'TraceResponse', 'Trace how a message spread', { query: node.traceQuery }],
+    ['POST query', 'QueryResponseLine', 'Send a query and stream the responses', { body: node.queryBody }],
+    ['POST respond', 'RespondResponse', 'Respond to a query', { body: node.respondBody }],
+  ],
+  Stores: [
+    ['GET stores', 'StoresResponse', 'List the stores'],
+    ['GET store', 'EntryResponse', 'Read a key', { query: store.keyQuery }],
+    ['PUT store', 'WriteResponse', 'Write a key', { body: store.setBody }],
+    ['DELETE store', 'WriteResponse', 'Delete a key', { query: store.deleteQuery }],
+    ['GET store/entries', 'EntryLine', 'Stream the entries with a prefix', { query: store.entriesQuery }],
+    ['GET store/watch', 'ChangeLine', 'Stream changes', { query: store.watchQuery }],
+    ['POST store/compare', 'DifferenceResponse', "Compare with another member's replica", { body: store.compareBody }],
+    ['GET store/backup', 'bytes', 'Download a backup', { query: store.backupQuery }],
+    ['POST store/restore', 'RestoreLine', 'Restore a backup', { query: store.restoreQuery, body: 'bytes' }],
+    ['GET store/quarantine', 'EntryLine', 'Stream the quarantined entries', { query: store.quarantineQuery }],
+    ['POST store/quarantine/restore', 'QuarantineResponse', 'Restore quarantined keys', { body: store.quarantineBody }],
+    ['POST store/quarantine/discard', 'QuarantineResponse', 'Discard quarantined keys', { body: store.quarantineBody }],
+  ],
+  Rings: [
+    ['GET rings', 'RingsResponse', 'List the rings'],
+    ['GET ring', 'RingResponse', 'Measure the balance and load of a ring', { query: node.ringQuery }],
+    ['GET ring/owners', 'RingOwnersResponse', 'Find the owners of a key', { query: node.ownersQuery }],
+  ],
+  Keys: [
+    ['GET keys', 'KeysResponse', 'List the encryption keys of all members', { query: node.keysQuery }],
+    ['POST keys/install', 'KeysResponse', 'Install a key', { body: node.keyBody }],
+    ['POST keys/use', 'KeysResponse', 'Encrypt with a key', { body: node.keyBody }],
+    ['POST keys/remove', 'KeysResponse', 'Remove a key', { body: node.keyBody }],
+    ['POST keys/rotate', 'RotationLine', 'Switch to a new key', { body: node.emptyBody }],
+  ],
+  Alertmanager: [
+    ['GET alertmanager/silences', 'SilencesResponse', 'List the silences'],
+    ['GET alertmanager/alerts', 'AlertsResponse', 'List the notification log'],
+  ],
+  Diagnostics: [
+    ['GET status', 'StatusResponse', 'Summarize the cluster'],
+    ['GET info', 'InfoResponse', 'Describe the agent'],
+    ['GET stats', 'StatsResponse', "Get the agent's counters"],
+    ['GET why', 'WhyResponse', "Explain a member's status", { query: node.whyQuery }],
+    ['GET views', 'ViewsResponse', 'Compare the views of all members'],
+    ['GET view', 'ViewResponse', "Get one member's view", { query: node.viewQuery }],
+    ['GET doctor', 'DoctorResponse', 'Check the cluster for problems'],
+    ['GET probes', 'ProbesResponse', 'Get the last probe of each member'],
+    ['GET debug', 'DebugResponse', 'Get settings, member histories and a diagnostic report'],
+  ],
+  Agent: [
+    ['GET log-level', 'LogLevelResponse', 'Get the log level'],
+    ['PUT log-level', 'LogLevelResponse', 'Set the log level', { body: node.logLevelBody }],
+    ['POST config/reload', 'ReloadResponse', 'Reload the configuration'],
+    ['GET health/live', 'LiveResponse', 'Check liveness', { isOpen: true }],
+    ['GET health/ready', 'ReadyResponse', 'Check readiness', { isOpen: true, alsoStatus: 503 }],
+    ['GET identity', 'IdentityResponse', 'Have the agent prove its tokens', { isOpen: true, query: node.identityQuery }],
+    ['GET openapi.json', 'OpenApiDocument', 'Get this document'],
+  ],
+}
