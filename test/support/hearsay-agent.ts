@@ -1,6 +1,6 @@
 import type { EventLine } from '../../packages/agent/src/http/responses.ts'
 import { AgentClient } from '../../packages/agent/src/cli/agent-client.ts'
-import { jsonLines } from '../../packages/agent/src/cli/json-lines.ts'
+import { jsonLines } from '../../packages/agent/src/json-lines.ts'
 import type { Member } from '../../packages/hearsay/src/node/api.ts'
 import type { NodeStats } from '../../packages/hearsay/src/plugins/plan-node.ts'
 import { TestProcess } from './child-process.ts'

@@ -56,7 +56,7 @@ import {
 } from './agent-connection.ts'
 import { ConsulReply } from './consul-reply.ts'
 import { CliError, EXIT } from './exit-codes.ts'
-import { jsonLines } from './json-lines.ts'
+import { jsonLines } from '../json-lines.ts'
 import { maxLeaveMs } from './leave-outcome.ts'
 
 /** Parameters of a topic subscription. */

@@ -2,7 +2,7 @@ import { request as httpRequest } from 'node:http'
 import { afterEach, describe, expect, it } from 'vitest'
 import { fetchApi } from '../../../../test/support/fetch-api.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { jsonLines } from '../cli/json-lines.ts'
+import { jsonLines } from '../json-lines.ts'
 import { type Agent, type AgentOptions, createAgent } from '../agent.ts'
 import type { EventLine, TopicLine } from './responses.ts'
 
