@@ -1,4 +1,5 @@
 import { AgentAccess } from './access/agent-access.ts'
+import { ConsulApi } from './consul/consul-api.ts'
 import { DEFAULT_HTTP_ADDRESS } from './default-address.ts'
 import { requireToken } from './http/authentication.ts'
 import { rejectBrowserRequests } from './http/browser-guard.ts'
@@ -13,6 +14,7 @@ import { RpcServer } from './rpc/rpc-server.ts'
 /** The agent's servers: the HTTP control API, the health and metrics endpoint, and the Serf RPC server. */
 export class AgentServers {
   readonly access: AgentAccess
+  readonly consul: ConsulApi
   readonly #options: AgentOptions
   readonly #api: HttpServer | undefined
   readonly #monitor: HttpServer | undefined
@@ -21,13 +23,17 @@ export class AgentServers {
   constructor(options: AgentOptions, target: RouteTarget & RpcTarget) {
     this.#options = options
     this.access = new AgentAccess(options)
+    this.consul = new ConsulApi({ ...target, datacenter: 'dc1', access: this.access }, options.acl)
     const addAll = (http: Parameters<typeof addNodeRoutes>[0]): void => {
       rejectBrowserRequests(http)
       requireToken(http, this.access)
       addMonitorRoutes(http, target)
       addNodeRoutes(http, target)
     }
-    this.#api = options.http === false ? undefined : new HttpServer('http', addAll)
+    this.#api =
+      options.http === false
+        ? undefined
+        : new HttpServer('http', addAll, (request, response) => this.consul.http.serve(request, response))
     this.#monitor =
       options.monitor === undefined ? undefined : new HttpServer('monitor', (http) => addMonitorRoutes(http, target))
     this.#rpc = options.rpc === undefined || options.rpc === false ? undefined : new RpcServer(target, this.access)
@@ -64,6 +70,7 @@ export class AgentServers {
   }
 
   async close(): Promise<void> {
+    await this.consul.http.close()
     await Promise.all([this.#api?.close(), this.#monitor?.close(), this.#rpc?.close(), this.access.removeFile()])
   }
 }

@@ -13,6 +13,9 @@ import { checkDelay, checkOptionTypes, DEFAULT_LEAVE_TIMEOUT_MS } from 'hearsay/
 import { checkAccess } from './access/agent-access.ts'
 import { AgentServers } from './agent-servers.ts'
 import { AgentStores, createDataDir } from './agent-stores.ts'
+import { Acl } from './consul/acl.ts'
+import type { ConsulApi } from './consul/consul-api.ts'
+import { refusalRoutes } from './consul/refusal-routes.ts'
 import { redactedSettings } from './diagnosis/process-report.ts'
 import { checkHandler } from './handlers/handler-options.ts'
 import { EventHandlers } from './handlers/handlers.ts'
@@ -83,6 +86,7 @@ export class Agent implements AsyncDisposable {
       reload: () => this.reload(),
       leave: () => this.#leaveThenClose(),
     })
+    this.#addConsulRoutes(this.#servers.consul)
     if (options.logger !== undefined || this.#servers.rpc !== undefined) logEvents(node, log, this.#stopLog.signal)
     void this.#closeWithNode()
   }
@@ -246,6 +250,11 @@ export class Agent implements AsyncDisposable {
     await this.leave()
   }
 
+  /** Adds the routes of each feature to the Consul-compatible API. */
+  #addConsulRoutes(consul: ConsulApi): void {
+    consul.router.add(refusalRoutes())
+  }
+
   #createHandlers(): EventHandlers {
     const { handlers = [], logger } = this.#options
     const agent = (): HandlerAgent => {
@@ -330,6 +339,7 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   const { dataDir, handlers = [], logger } = options
   handlers.forEach(checkHandler)
   checkAccess(options)
+  void new Acl(options.acl) // validates the rules before a port is bound
   checkLeaveTimeout(options)
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options

@@ -1,5 +1,6 @@
 import type { HearsayNode, NodeOptions } from 'hearsay'
 import type { AgentStoreOptions } from './agent-stores.ts'
+import type { AclOptions } from './consul/acl.ts'
 import type { HandlerOptions } from './handlers/handler-options.ts'
 import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
 
@@ -29,6 +30,8 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
    * `~/.hearsay`, or `/tmp/hearsay-UID` if that is not writable.
    */
   readonly tokenDir?: string | undefined
+  /** Who may use the Consul-compatible API. Default: without a token, loopback may read services and nodes. */
+  readonly acl?: AclOptions | undefined
   /**
    * The `host:port` of the HTTP API, or `false` to disable it. Port 0 picks a free port. Default: `'127.0.0.1:8500'`.
    */
@@ -72,6 +75,7 @@ export function toNodeOptions(options: AgentOptions): NodeOptions {
     insecureRpc: _insecureRpc,
     token: _token,
     tokenDir: _tokenDir,
+    acl: _acl,
     http: _http,
     monitor: _monitor,
     rpc: _rpc,

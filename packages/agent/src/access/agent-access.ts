@@ -75,7 +75,12 @@ export class AgentAccess {
 
   /** Returns whether an HTTP client that presents this token may use the API. */
   acceptsToken(token: string): boolean {
-    return this.isHttpOpen || isOneOf(token, this.#tokens)
+    return this.isHttpOpen || this.hasToken(token)
+  }
+
+  /** Returns whether this is one of the agent's own tokens. */
+  hasToken(token: string): boolean {
+    return isOneOf(token, this.#tokens)
   }
 
   /** Returns whether an RPC client that presents this key may run commands. */

@@ -15,6 +15,8 @@ export interface ConsulRoute {
 /** A request whose body has been read. It holds no socket, so that it can come from another datacenter. */
 export interface ConsulRequest {
   readonly method: string
+  /** The request target as it was received: the path and the query. */
+  readonly url: string
   /** The percent-decoded path after the route's prefix. */
   readonly rest: string
   readonly query: URLSearchParams
@@ -22,7 +24,7 @@ export interface ConsulRequest {
   readonly body: Buffer
   readonly isLoopback: boolean
   readonly permissions: Permissions
-  /** Aborted when the client disconnects or the agent stops. */
+  /** Aborted when the client disconnects or the agent stops. It outlives the request: remove your listeners. */
   readonly signal: AbortSignal
 }
 
@@ -42,6 +44,10 @@ export type AclResource = 'service' | 'node' | 'kv' | 'session' | 'event' | 'age
 
 /** What the token of a request allows. Write access includes read access. */
 export interface Permissions {
+  /** The rules, from which `new RulePermissions(rules, tokenName)` recreates the permissions on another agent. */
+  readonly rules: readonly string[]
+  /** The name of the token, or undefined if the request has none. */
+  readonly tokenName: string | undefined
   allows(resource: AclResource, name: string, access: 'read' | 'write'): boolean
   /** @throws ConsulError 403 if {@link allows} is false. */
   require(resource: AclResource, name: string, access: 'read' | 'write'): void

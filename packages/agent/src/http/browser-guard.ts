@@ -1,4 +1,5 @@
-import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { IncomingHttpHeaders } from 'node:http'
+import type { FastifyInstance } from 'fastify'
 import { parseIp } from 'hearsay/internal/base'
 import { RequestError } from './request-error.ts'
 
@@ -10,30 +11,24 @@ import { RequestError } from './request-error.ts'
  * foreign `Origin` or a cross-site `Sec-Fetch-Site` (sent for images, for example) is rejected.
  */
 export function rejectBrowserRequests(http: FastifyInstance): void {
-  http.addHook('onRequest', (request, _reply, done) => {
-    try {
-      assertLocalHost(request)
-      assertNoForeignOrigin(request)
-      done()
-    } catch (error) {
-      done(error as Error)
-    }
+  http.addHook('onRequest', ({ headers }, _reply, done) => {
+    const [host, origin] = [foreignHostProblem(headers), foreignOriginProblem(headers)]
+    if (host !== undefined) done(new RequestError(403, 'ERR_FOREIGN_HOST', host))
+    else done(origin === undefined ? undefined : new RequestError(403, 'ERR_FOREIGN_ORIGIN', origin))
   })
 }
 
-function assertLocalHost({ headers }: FastifyRequest): void {
+/** Describes what is wrong with the `Host` header, unless it is an IP address, localhost or one of `names`. */
+export function foreignHostProblem(headers: IncomingHttpHeaders, names: readonly string[] = []): string | undefined {
   const host = (headers.host ?? '').replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1')
-  if (host === 'localhost' || parseIp(host) !== undefined) return
-  throw new RequestError(403, 'ERR_FOREIGN_HOST', `the Host header "${host}" must be an IP address or localhost`)
+  if (host === '127.0.0.1' || host === 'localhost' || names.includes(host.toLowerCase())) return undefined
+  return parseIp(host) === undefined ? `the Host header "${host}" must be an IP address or localhost` : undefined
 }
 
-function assertNoForeignOrigin({ headers }: FastifyRequest): void {
+/** Describes why a request comes from another site, if it does. */
+export function foreignOriginProblem(headers: IncomingHttpHeaders): string | undefined {
   const { origin, host, 'sec-fetch-site': site = 'none' } = headers
   const isForeign = site === 'cross-site' || site === 'same-site' // same-site includes other ports
-  if (!isForeign && (origin === undefined || origin === `http://${host}`)) return
-  throw new RequestError(
-    403,
-    'ERR_FOREIGN_ORIGIN',
-    `cross-origin requests from ${origin ?? 'another site'} are not allowed`,
-  )
+  if (!isForeign && (origin === undefined || origin === `http://${host}`)) return undefined
+  return `cross-origin requests from ${origin ?? 'another site'} are not allowed`
 }

@@ -1,4 +1,4 @@
-import { STATUS_CODES as STATUS_TEXTS } from 'node:http'
+import { createServer, type IncomingMessage, type ServerResponse, STATUS_CODES as STATUS_TEXTS } from 'node:http'
 import type { Socket } from 'node:net'
 import { type ConnectionError, fastify, type FastifyInstance, type FastifyReply } from 'fastify'
 import { formatHostPort, nearest } from 'hearsay/internal/base'
@@ -10,7 +10,12 @@ import { type ErrorResponse, SCHEMA } from './responses.ts'
 const BODY_LIMIT_BYTES = 131_072
 /** The time allowed for receiving the headers of a request, and for its body. */
 const REQUEST_TIMEOUT_MS = 30_000
+/** Go clients reuse an idle connection for 90 s. */
+const KEEP_ALIVE_MS = 120_000
 const TIMED_OUT = { code: 'ERR_HTTP_REQUEST_TIMEOUT', message: 'Request timeout' }
+
+/** Handles a request before Fastify sees it, and returns whether it did. */
+export type Intercept = (request: IncomingMessage, response: ServerResponse) => boolean
 
 /** One HTTP listener of an agent. */
 export class HttpServer {
@@ -20,9 +25,13 @@ export class HttpServer {
   #isClosing = false
 
   /** @param setting - The setting that holds the address, for error messages. */
-  constructor(setting: ListenSetting, addRoutes: (http: FastifyInstance) => void) {
+  constructor(setting: ListenSetting, addRoutes: (http: FastifyInstance) => void, intercept?: Intercept) {
     this.#setting = setting
     this.#http = fastify({
+      serverFactory: (handle) =>
+        createServer({ keepAliveTimeout: KEEP_ALIVE_MS, requestTimeout: 0 }, (request, response) => {
+          if (intercept?.(request, response) !== true) handle(request, response)
+        }),
       bodyLimit: BODY_LIMIT_BYTES,
       forceCloseConnections: true,
       return503OnClosing: false, // the hook below responds with the documented error body instead

@@ -1,0 +1,139 @@
+import { createHash } from 'node:crypto'
+import { HearsayError } from 'hearsay'
+import type { AgentAccess } from '../access/agent-access.ts'
+import { type AclResource, ConsulError, type ConsulRequest, type Permissions } from './route.ts'
+
+/**
+ * Who may use the Consul-compatible API. A rule is `RESOURCE:NAME:ACCESS`, such as `service:web:write`. An empty name
+ * matches everything, and a name that ends with `*` is a prefix. The names of `kv` rules are always prefixes.
+ */
+export interface AclOptions {
+  /** Tokens with limited rights, by a name that appears in error messages. The agent's own token allows everything. */
+  readonly tokens?: Readonly<Record<string, AclToken>> | undefined
+  /** The rules for all requests from loopback, even without a token. Default: `service::read` and `node::read`. */
+  readonly anonymous?: readonly string[] | undefined
+  /** The rules for all requests from any address, even without a token. Default: none. */
+  readonly anonymousRemote?: readonly string[] | undefined
+  /** Allows every request from loopback and ignores its token, as Consul does by default. Default: `false`. */
+  readonly openLoopback?: boolean | undefined
+  /** Host names under which clients without a token may reach the agent, besides `localhost`. Default: none. */
+  readonly hosts?: readonly string[] | undefined
+}
+
+/** A token of {@link AclOptions}. It has either `secret` or `secretSha256`. */
+export interface AclToken {
+  /** What clients present: 22 to 1024 random ASCII characters, such as a UUID. */
+  readonly secret?: string | undefined
+  /** The SHA-256 hash of the secret, in hexadecimal. */
+  readonly secretSha256?: string | undefined
+  readonly rules: readonly string[]
+}
+
+const RESOURCES: readonly AclResource[] = ['service', 'node', 'kv', 'session', 'event', 'agent', 'operator']
+const RULE = new RegExp(`^(${RESOURCES.join('|')}):(.*):(read|write)$`, 's')
+
+/** The permissions that a list of rules grants. */
+export class RulePermissions implements Permissions {
+  readonly rules: readonly string[]
+  readonly tokenName: string | undefined
+  readonly #grants: readonly { resource: string; name: string; isPrefix: boolean; mayWrite: boolean }[]
+
+  /** @throws HearsayError ERR_BAD_OPTION for an invalid rule. */
+  constructor(rules: readonly string[], tokenName?: string) {
+    this.rules = rules
+    this.tokenName = tokenName
+    this.#grants = rules.map((rule) => {
+      const [, resource, name = '', access] = RULE.exec(rule) ?? []
+      if (resource === undefined)
+        throw badAcl(`the rule "${rule}" must be RESOURCE:NAME:read or :write, for one of ${RESOURCES.join(', ')}`)
+      const isPrefix = name === '' || name.endsWith('*') || resource === 'kv'
+      return { resource, name: name.replace(/\*$/, ''), isPrefix, mayWrite: access === 'write' }
+    })
+  }
+
+  allows(resource: AclResource, name: string, access: 'read' | 'write'): boolean {
+    return this.#grants.some(
+      (grant) =>
+        grant.resource === resource &&
+        (grant.mayWrite || access === 'read') &&
+        (grant.isPrefix ? name.startsWith(grant.name) : name === grant.name),
+    )
+  }
+
+  require(resource: AclResource, name: string, access: 'read' | 'write'): void {
+    if (this.allows(resource, name, access)) return
+    const lacks = `lacks permission '${resource}:${access}' on ${JSON.stringify(name)}`
+    const message =
+      this.tokenName === undefined
+        ? `anonymous token ${lacks}. ${TOKEN_ADVICE}, or start the agent with --acl-open-loopback`
+        : `token with AccessorID '${this.tokenName}' ${lacks}. Add the rule to "acl.tokens.${this.tokenName}.rules"`
+    throw new ConsulError(403, `Permission denied: ${message}`)
+  }
+}
+
+const TOKEN_ADVICE = 'Set CONSUL_HTTP_TOKEN or the X-Consul-Token header to the output of "hearsay token"'
+const ALL_RULES = RESOURCES.map((resource) => `${resource}::write`)
+const OWNER = new RulePermissions(ALL_RULES, 'agent')
+const OPEN = new RulePermissions(ALL_RULES)
+
+/** The permissions of one identity, by where its request comes from. */
+type ByOrigin = Readonly<Record<'loopback' | 'remote', Permissions>>
+
+/** Finds the permissions of a request. It is immutable; a reload replaces it. */
+export class Acl {
+  readonly hosts: readonly string[]
+  readonly #anonymous: ByOrigin
+  readonly #isLoopbackOpen: boolean
+  /** Keyed by hash, so that the time of a lookup reveals nothing about a secret. */
+  readonly #tokens = new Map<string, ByOrigin>()
+
+  /** @throws HearsayError ERR_BAD_OPTION */
+  constructor(options: AclOptions = {}) {
+    const { tokens = {}, anonymous = ['service::read', 'node::read'], anonymousRemote = [], hosts = [] } = options
+    const grant = (rules: readonly string[], name?: string): ByOrigin => ({
+      loopback: new RulePermissions([...rules, ...anonymous, ...anonymousRemote], name),
+      remote: new RulePermissions([...rules, ...anonymousRemote], name),
+    })
+    this.hosts = hosts.map((host) => host.toLowerCase())
+    this.#anonymous = grant([])
+    this.#isLoopbackOpen = options.openLoopback === true
+    for (const [name, token] of Object.entries(tokens)) {
+      const hash = secretHash(name, token)
+      if (this.#tokens.has(hash)) throw badAcl(`the token "${name}" has the same secret as another token`)
+      this.#tokens.set(hash, grant(token.rules, name))
+    }
+  }
+
+  /** @throws ConsulError 403 for an unknown token. */
+  permissionsOf(request: Pick<ConsulRequest, 'query' | 'headers' | 'isLoopback'>, access: AgentAccess): Permissions {
+    const token = tokenOf(request)
+    const origin = request.isLoopback ? 'loopback' : 'remote'
+    const isOpen = access.isHttpOpen || (request.isLoopback && this.#isLoopbackOpen)
+    if (token === '') return isOpen ? OPEN : this.#anonymous[origin]
+    if (access.hasToken(token)) return OWNER
+    const permissions = this.#tokens.get(sha256(token))?.[origin]
+    if (isOpen) return permissions === undefined ? OPEN : OWNER
+    if (permissions === undefined) throw new ConsulError(403, `ACL not found. ${TOKEN_ADVICE}`)
+    return permissions
+  }
+}
+
+function tokenOf({ query, headers }: Pick<ConsulRequest, 'query' | 'headers'>): string {
+  const { 'x-consul-token': header, authorization } = headers
+  return String(query.get('token') || header || (/^Bearer +(\S+)$/i.exec(String(authorization))?.[1] ?? ''))
+}
+
+function secretHash(name: string, { secret, secretSha256 }: AclToken): string {
+  if (secretSha256 === undefined && /^[!-~]{22,1024}$/.test(secret ?? '')) return sha256(secret ?? '')
+  if (secret === undefined && /^[\da-f]{64}$/i.test(secretSha256 ?? '')) return (secretSha256 ?? '').toLowerCase()
+  const fields = '"secret" (22 to 1024 ASCII characters without spaces) or "secretSha256" (64 hexadecimal digits)'
+  throw badAcl(`the token "${name}" needs either ${fields}`)
+}
+
+function sha256(text: string): string {
+  return createHash('sha256').update(text).digest('hex')
+}
+
+function badAcl(message: string): HearsayError {
+  return new HearsayError('ERR_BAD_OPTION', `acl: ${message}`)
+}

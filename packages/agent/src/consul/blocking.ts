@@ -1,0 +1,142 @@
+import { durationParam, isConsistentRead, uint64Param } from './query.ts'
+import { ConsulError, type ConsulRequest, type ConsulResponse } from './route.ts'
+
+/** Calls `wake` whenever a resource may have changed. Returns a function that ends the subscription. */
+export type Subscribe = (wake: () => void) => () => void
+
+/** A resource that a blocking query can wait for. */
+export interface IndexSource {
+  /** Returns the resource's current index. */
+  index(): number | Promise<number>
+  readonly subscribe: Subscribe
+}
+
+/** The agent's contact with the cluster, which stands in for Consul's contact with its leader. */
+export interface Contact {
+  readonly isConnected: boolean
+  readonly lastContactMs: number
+}
+
+const MAX_WAITERS = 10_000
+const DEFAULT_WAIT_MS = 300_000
+const MAX_WAIT_MS = 600_000
+/** Changes within this time of each other are reported in one response. */
+const COALESCE_MS = 20
+
+/** Consul's blocking queries: requests that wait for a resource to change. */
+export class BlockingQueries {
+  readonly #contact: () => Contact
+  #waiters = 0
+
+  constructor(contact: () => Contact) {
+    this.#contact = contact
+  }
+
+  /** The number of requests that are waiting. */
+  get waiters(): number {
+    return this.#waiters
+  }
+
+  /**
+   * Waits while the resource's index equals `?index`, then returns the result of `read` with Consul's query headers.
+   * Headers that `read` returns take precedence. An index that is too high does not block, because it comes from another
+   * agent, and says nothing about what this agent has reported.
+   *
+   * @throws ConsulError 400 for invalid parameters; 429 if too many requests are waiting.
+   */
+  async run(
+    request: ConsulRequest,
+    source: IndexSource,
+    read: () => ConsulResponse | Promise<ConsulResponse>,
+  ): Promise<ConsulResponse> {
+    const consistency = isConsistentRead(request) ? 'consistent' : 'stale'
+    waitParam(request)
+    const seen = Number(uint64Param(request, 'index') ?? 0)
+    const index = async (): Promise<number> => Math.max(1, await source.index())
+    if (seen > 0) await this.wait(request, async () => (await index()) !== seen, source.subscribe)
+    const current = await index() // read first, so that the body is at least as new as the index
+    const response = await read()
+    const { isConnected, lastContactMs } = this.#contact()
+    const headers = {
+      'X-Consul-Index': String(current),
+      'X-Consul-KnownLeader': String(isConnected),
+      'X-Consul-LastContact': String(Math.round(lastContactMs)),
+      'X-Consul-Effective-Consistency': consistency,
+      ...response.headers,
+    }
+    return { ...response, headers }
+  }
+
+  /**
+   * Resolves when `hasChanged` is true, `?wait` has passed, the client has disconnected or the agent is stopping.
+   *
+   * @throws ConsulError 400 for an invalid `?wait`; 429 if too many requests are waiting.
+   */
+  async wait(
+    request: ConsulRequest,
+    hasChanged: () => boolean | Promise<boolean>,
+    subscribe: Subscribe,
+  ): Promise<void> {
+    const waitMs = waitParam(request)
+    const { signal } = request
+    let [isOver, isDirty] = [signal.aborted, false]
+    let resume = (): void => {}
+    let coalescing: NodeJS.Timeout | undefined
+    const end = (): void => {
+      isOver = true
+      resume()
+    }
+    const unsubscribe = subscribe(() => {
+      coalescing ??= setTimeout(() => {
+        ;[coalescing, isDirty] = [undefined, true]
+        resume()
+      }, COALESCE_MS)
+    })
+    const deadline = setTimeout(end, Math.ceil(waitMs + (Math.random() * waitMs) / 16))
+    signal.addEventListener('abort', end)
+    try {
+      while (!isOver && !(await hasChanged())) {
+        if (!isDirty && !isOver) await this.#park((resolve) => (resume = resolve))
+        isDirty = false
+      }
+    } finally {
+      clearTimeout(deadline)
+      clearTimeout(coalescing)
+      signal.removeEventListener('abort', end)
+      unsubscribe()
+    }
+  }
+
+  async #park(executor: (resolve: () => void) => void): Promise<void> {
+    if (this.#waiters >= MAX_WAITERS)
+      throw new ConsulError(429, `This agent already has ${MAX_WAITERS} blocking queries: try again later`)
+    this.#waiters++
+    await new Promise<void>(executor)
+    this.#waiters--
+  }
+}
+
+function waitParam(request: ConsulRequest): number {
+  const ms = durationParam(request, 'wait', 'Invalid wait time') ?? 0
+  return ms > 0 ? Math.min(ms, MAX_WAIT_MS) : DEFAULT_WAIT_MS
+}
+
+/** Subscriptions by key, so that a change wakes only the requests that wait for it. */
+export class Watchers<Key> {
+  readonly #wakes = new Map<Key, Set<() => void>>()
+
+  /** Returns the `subscribe` function of one key. */
+  on(key: Key): Subscribe {
+    return (wake) => {
+      const wakes = this.#wakes.get(key) ?? new Set()
+      this.#wakes.set(key, wakes.add(wake))
+      return () => {
+        if (wakes.delete(wake) && wakes.size === 0) this.#wakes.delete(key)
+      }
+    }
+  }
+
+  wake(key: Key): void {
+    for (const wake of this.#wakes.get(key) ?? []) wake()
+  }
+}

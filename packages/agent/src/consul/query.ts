@@ -1,0 +1,50 @@
+import { parseGoDuration } from './go-duration.ts'
+import { ConsulError, type ConsulRequest } from './route.ts'
+
+type HasQuery = Pick<ConsulRequest, 'query'>
+
+const MAX_UINT64 = 0xffff_ffff_ffff_ffffn
+
+/**
+ * Reads a parameter such as `?passing`, which is true without a value. For parameters such as `?recurse`, whose value
+ * is ignored, use `query.has()`.
+ *
+ * @throws ConsulError 400 for a value that Go's `ParseBool` rejects.
+ */
+export function booleanParam({ query }: HasQuery, name: string): boolean {
+  const text = query.get(name)
+  if (text === null || /^(?:0|f|F|false|False|FALSE)$/.test(text)) return false
+  if (/^(?:|1|t|T|true|True|TRUE)$/.test(text)) return true
+  throw new ConsulError(400, `Invalid value for ?${name}`)
+}
+
+/** Reads a uint64. Returns undefined if it is missing or empty. @throws ConsulError 400 */
+export function uint64Param({ query }: HasQuery, name: string, message = `Invalid ${name}`): bigint | undefined {
+  const text = query.get(name)
+  if (text === null || text === '') return undefined
+  if (/^\d{1,20}$/.test(text) && BigInt(text) <= MAX_UINT64) return BigInt(text)
+  throw new ConsulError(400, message)
+}
+
+/** Reads a Go duration, in milliseconds. Returns undefined if it is missing or empty. @throws ConsulError 400 */
+export function durationParam({ query }: HasQuery, name: string, message = `Invalid ${name}`): number | undefined {
+  const text = query.get(name)
+  if (text === null || text === '') return undefined
+  const ms = parseGoDuration(text)
+  if (ms === undefined) throw new ConsulError(400, message)
+  return ms
+}
+
+/** Returns the path after the route's prefix. @throws ConsulError 400 `Missing WHAT` if it is empty. */
+export function requireRest({ rest }: Pick<ConsulRequest, 'rest'>, what: string): string {
+  if (rest === '') throw new ConsulError(400, `Missing ${what}`)
+  return rest
+}
+
+/** Returns whether the request asks for a consistent read. @throws ConsulError 400 if that conflicts with others. */
+export function isConsistentRead({ query }: HasQuery): boolean {
+  if (!query.has('consistent')) return false
+  const conflict = ['stale', 'cached'].find((name) => query.has(name))
+  if (conflict === undefined) return true
+  throw new ConsulError(400, `Cannot specify ?${conflict} with ?consistent, conflicting semantics.`)
+}

@@ -1,0 +1,42 @@
+import { randomUUID } from 'node:crypto'
+import type { Readable } from 'node:stream'
+import type { ConsulResponse } from './route.ts'
+
+/** A JSON value that is serialized once, however many responses have it as their `json`. */
+export class CachedJson {
+  readonly bytes: Buffer
+
+  constructor(value: unknown) {
+    this.bytes = Buffer.from(stringify(value))
+  }
+
+  /** Makes the value available to `JSON.stringify`, which `?pretty` uses. */
+  toJSON(): unknown {
+    return JSON.parse(this.bytes.toString())
+  }
+}
+
+/** Returns the body of a response and its default content type. */
+export function responseBody(
+  { json, body }: ConsulResponse,
+  isPretty: boolean,
+): { readonly body: Uint8Array | Readable; readonly type: string | undefined } {
+  if (json !== undefined) {
+    const type = 'application/json'
+    if (isPretty) return { body: Buffer.from(`${stringify(json, 4)}\n`), type }
+    return { body: json instanceof CachedJson ? json.bytes : Buffer.from(stringify(json)), type }
+  }
+  if (body === undefined) return { body: Buffer.alloc(0), type: undefined }
+  return { body: typeof body === 'string' ? Buffer.from(body) : body, type: 'text/plain; charset=utf-8' }
+}
+
+/** Like `JSON.stringify`, but writes a bigint as a number with all of its digits. */
+function stringify(value: unknown, indent?: number): string {
+  try {
+    return JSON.stringify(value, undefined, indent)
+  } catch {
+    const marker = randomUUID() // unpredictable, so that no string in the value contains it
+    const text = JSON.stringify(value, (_key, item) => (typeof item === 'bigint' ? `${marker}${item}` : item), indent)
+    return text.replace(/"([\da-f-]{36})(-?\d+)"/g, (all, prefix, digits) => (prefix === marker ? digits : all))
+  }
+}

@@ -1,0 +1,124 @@
+import type { Logger } from 'hearsay'
+import { errorMessage } from 'hearsay/internal/base'
+import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from './route.ts'
+
+/** A request before it is routed. */
+export type ConsulCall = Omit<ConsulRequest, 'rest' | 'query'>
+
+/** Sends a request with `?dc=` to another datacenter. */
+export type Forward = (datacenter: string, request: ConsulRequest) => ConsulResponse | Promise<ConsulResponse>
+
+/** The routes of a path, and the rest of the path after their prefix. */
+export interface RouteMatch {
+  readonly routes: readonly ConsulRoute[]
+  readonly rest: string
+}
+
+const DEFAULT_MAX_BODY_BYTES = 524_288
+
+/** HTTP status codes by the code of a `HearsayError`. The default is 500. */
+const STATUS_CODES: Readonly<Record<string, number>> = {
+  ERR_BAD_ADDRESS: 400,
+  ERR_BAD_KEY: 400,
+  ERR_BAD_OPTION: 400,
+  ERR_EVENT_TOO_LARGE: 413,
+  ERR_TOO_LARGE: 413,
+  ERR_ABORTED: 503,
+  ERR_CLOSED: 503,
+  ERR_NOT_CAUGHT_UP: 503,
+  ERR_UNAVAILABLE: 503,
+}
+
+/** Routes the requests of the Consul-compatible API. It needs no socket. */
+export class ConsulRouter {
+  /** Federation replaces this function. */
+  forward: Forward = () => {
+    throw new ConsulError(500, 'No path to datacenter')
+  }
+  readonly #datacenter: () => string
+  readonly #logger: Logger
+  readonly #routes = new Map<string, ConsulRoute[]>()
+  /** Sorted by decreasing length. */
+  #prefixes: string[] = []
+
+  constructor(datacenter: () => string, logger: Logger) {
+    this.#datacenter = datacenter
+    this.#logger = logger
+  }
+
+  /** Adds routes. Routes with the same path must have different methods. */
+  add(routes: readonly ConsulRoute[]): void {
+    for (const route of routes) this.#routes.set(route.path, [...(this.#routes.get(route.path) ?? []), route])
+    this.#prefixes = [...this.#routes.keys()].filter((path) => /.\/$/.test(path)).sort((a, b) => b.length - a.length)
+  }
+
+  /** Finds the routes of a request target. The path is not normalized, because `a/../b` is a valid key. */
+  match(url: string): RouteMatch | undefined {
+    const end = url.indexOf('?')
+    const path = end < 0 ? url : url.slice(0, end)
+    const key = this.#routes.has(path) ? path : this.#prefixes.find((prefix) => path.startsWith(prefix))
+    return key === undefined ? undefined : { routes: this.#routes.get(key) ?? [], rest: path.slice(key.length) }
+  }
+
+  /** Handles a request. It never rejects: an error becomes a response. */
+  async dispatch(call: ConsulCall, match: RouteMatch | undefined = this.match(call.url)): Promise<ConsulResponse> {
+    try {
+      if (match === undefined) throw new ConsulError(404, 'Invalid URL path: not a recognized HTTP API endpoint')
+      const route = routeOf(match, call.method)
+      if (route === undefined) return describeMethods(match, call.method)
+      checkBodySize(route, call.body.length)
+      const request = toRequest(call, match.rest)
+      const datacenter = route.isForwarded === true ? request.query.get('dc') : null
+      const isLocal = !datacenter || datacenter.toLowerCase() === this.#datacenter()
+      return await (isLocal ? route.handle(request) : this.forward(datacenter.toLowerCase(), request))
+    } catch (error) {
+      const isExpected = error instanceof ConsulError || (error instanceof Error && 'code' in error)
+      const fields = { method: call.method, route: match?.routes[0]?.path, error: errorMessage(error) } // no token
+      if (!isExpected) this.#logger.error(fields, 'a request to the Consul-compatible API failed')
+      return errorResponse(error)
+    }
+  }
+}
+
+/** Returns the route for a method, if the path has one. */
+export function routeOf({ routes }: RouteMatch, method: string): ConsulRoute | undefined {
+  return routes.find(({ methods }) => (methods as readonly string[]).includes(method))
+}
+
+/** @throws ConsulError 413 if a body of this size is too large for the route. */
+export function checkBodySize(route: ConsulRoute | undefined, bytes: number): void {
+  const maxBytes = route?.maxBodyBytes ?? DEFAULT_MAX_BODY_BYTES
+  if (bytes > maxBytes)
+    throw new ConsulError(413, `Request body(${bytes} bytes) too large, max size: ${maxBytes} bytes`)
+}
+
+/** Converts an error to the response that reports it. */
+export function errorResponse(error: unknown): ConsulResponse {
+  if (error instanceof ConsulError) return { status: error.status, body: error.message }
+  const code = error instanceof Error && 'code' in error ? String(error.code) : ''
+  return { status: STATUS_CODES[code] ?? 500, body: errorMessage(error) }
+}
+
+/** Returns the query parameters of a request target. */
+export function queryOf(url: string): URLSearchParams {
+  const start = url.indexOf('?')
+  return new URLSearchParams(start < 0 ? undefined : url.slice(start))
+}
+
+function describeMethods({ routes }: RouteMatch, method: string): ConsulResponse {
+  const headers = { Allow: ['OPTIONS', ...routes.flatMap(({ methods }) => methods)].join(',') }
+  return method === 'OPTIONS' ? { headers } : { status: 405, headers, body: `method ${method} not allowed` }
+}
+
+function toRequest(call: ConsulCall, encodedRest: string): ConsulRequest {
+  const { method, url, headers, body, isLoopback, permissions, signal } = call
+  return { method, url, headers, body, isLoopback, permissions, signal, rest: decode(encodedRest), query: queryOf(url) }
+}
+
+function decode(text: string): string {
+  try {
+    return text.includes('%') ? decodeURIComponent(text) : text
+  } catch {
+    throw new ConsulError(400, 'Invalid URL path: it is not valid percent-encoded UTF-8')
+  }
+}
