@@ -10,7 +10,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { fetchApi } from '../../../../test/support/fetch-api.ts'
 import { silenceData } from '../../../../test/support/silence-part.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { jsonLines } from '../cli/json-lines.ts'
+import { jsonLines } from '../json-lines.ts'
 import { type Agent, type AgentOptions, createAgent, openLog } from '../index.ts'
 
 type Content = Record<string, { schema?: object }>
