@@ -265,3 +265,14 @@ export interface Catalog {
 export interface CatalogApi {
   readonly catalog: Catalog
 }
+
+/** The catalog's part of `node.stats()`. */
+export interface CatalogStats {
+  readonly isReady: boolean
+  readonly nodes: number
+  /** The number of distinct service names. */
+  readonly services: number
+  readonly instances: Readonly<Record<HealthStatus, number>>
+  /** The members whose instances are listed only because their restart grace period has not ended. */
+  readonly restarting: readonly string[]
+}

@@ -1,0 +1,57 @@
+import { badOption } from '../../base/errors.ts'
+import type { NodeDescription, Service } from './api.ts'
+import { toNode, toService } from './records.ts'
+
+/** The longest restart grace period, in milliseconds. */
+export const MAX_GRACE_MS = 3_600_000
+
+/** How a member wants its entries to be treated when it restarts. */
+export interface RestartPolicy {
+  readonly graceMs: number
+  /** Whether its next leave is a restart. */
+  readonly isAnnounced: boolean
+}
+
+/** The content of one gossiped entry. A service and its checks are one entry, so that they change together. */
+export type CatalogRecord =
+  | ({ readonly kind: 'restart' } & RestartPolicy)
+  | { readonly kind: 'node'; readonly node: NodeDescription }
+  | { readonly kind: 'service'; readonly node: string; readonly service: Service }
+
+/** Returns the key of a node's entry, or of one of its services. The node's key is a prefix of the others. */
+export function keyOf(node: string, serviceId = ''): string {
+  return `${node}\n${serviceId}`
+}
+
+/** Returns the key and the JSON value of a record. What the key holds, and what is empty, is left out of the value. */
+export function encodeRecord(record: CatalogRecord): readonly [key: string, json: string] {
+  if (record.kind === 'restart') return ['', JSON.stringify([record.graceMs, record.isAnnounced])]
+  if (record.kind === 'node') return [keyOf(record.node.name), compactJson({ ...record.node, name: '' })]
+  const { service } = record
+  const weights = service.weights.passing === 1 && service.weights.warning === 1 ? '' : service.weights
+  return [keyOf(record.node, service.id), compactJson({ ...service, id: '', weights })]
+}
+
+/** @throws If the entry is not valid. */
+export function decodeRecord(key: string, json: string): CatalogRecord {
+  const value: unknown = JSON.parse(json)
+  if (key === '') {
+    const [graceMs, isAnnounced] = value as unknown[]
+    return { kind: 'restart', graceMs: checkGrace(graceMs), isAnnounced: isAnnounced === true }
+  }
+  const [node = '', id = ''] = key.split('\n')
+  if (key !== keyOf(node, id)) throw badOption('the key is malformed')
+  if (id === '') return { kind: 'node', node: toNode({ ...(value as NodeDescription), name: node }) }
+  return { kind: 'service', node, service: toService({ ...(value as Service), id }) }
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` */
+export function checkGrace(graceMs: unknown): number {
+  if (typeof graceMs === 'number' && graceMs >= 0 && graceMs <= MAX_GRACE_MS) return Math.ceil(graceMs)
+  throw badOption(`restartGraceMs is ${String(graceMs)}, but must be from 0 to ${MAX_GRACE_MS}`)
+}
+
+function compactJson(fields: object): string {
+  const isEmpty = (value: unknown): boolean => (typeof value === 'object' ? Object.keys(value ?? {}).length === 0 : !value)
+  return JSON.stringify(Object.fromEntries(Object.entries(fields).filter(([, value]) => !isEmpty(value))))
+}

@@ -1,0 +1,42 @@
+import { checkString } from '../../base/errors.ts'
+import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
+import type { InstanceQuery, ServiceInstance } from './api.ts'
+
+/**
+ * Validates a query, together with the caller's other options.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION`
+ */
+export function checkQuery<Options extends InstanceQuery>(
+  options: Options,
+  others: OptionTypes<Omit<Options, keyof InstanceQuery>>,
+): void {
+  const types = { tags: ['array'], passing: ['boolean'], near: ['boolean', 'string'], ...others }
+  checkOptionTypes(options, types as unknown as OptionTypes<Options>)
+  for (const tag of options.tags ?? []) checkString('a tag', tag)
+}
+
+/**
+ * Filters and orders instances. Those without an estimate of the round-trip time come last.
+ *
+ * @param rtt - Estimates the round-trip time between two members, like `node.rtt()`: `b` defaults to this node.
+ * @example
+ * const passing = selectInstances([], { passing: true }, () => undefined)
+ */
+export function selectInstances(
+  instances: readonly ServiceInstance[],
+  { tags = [], passing, near = false }: InstanceQuery,
+  rtt: (a: string, b?: string) => number | undefined,
+): readonly ServiceInstance[] {
+  const wanted = tags.map((tag) => tag.toLowerCase())
+  const selected = instances.filter(
+    (instance) =>
+      (passing === false || instance.status === 'passing' || (instance.status === 'warning' && passing !== true)) &&
+      wanted.every((tag) => instance.tags.some((other) => other.toLowerCase() === tag)),
+  )
+  if (near === false) return Object.freeze(selected)
+  const distanceTo = ({ node }: ServiceInstance): number =>
+    (near === true ? rtt(node.name) : rtt(node.name, near)) ?? Number.MAX_VALUE
+  const measured = selected.map((instance) => ({ instance, distance: distanceTo(instance) }))
+  return Object.freeze(measured.sort((a, b) => a.distance - b.distance).map(({ instance }) => instance))
+}

@@ -1,0 +1,253 @@
+import { safely } from '../../node/safely.ts'
+import type { CatalogNode, CatalogResource, CatalogView, NodeDescription, Service, ServiceInstance } from './api.ts'
+import { worstStatus } from './records.ts'
+
+const NONE: readonly never[] = Object.freeze([])
+
+interface NodeRow {
+  readonly description: NodeDescription
+  readonly node: CatalogNode
+  /** By service id. */
+  readonly services: ReadonlyMap<string, { readonly service: Service; readonly instance: ServiceInstance }>
+  sorted?: readonly ServiceInstance[]
+}
+
+interface ServiceRow {
+  readonly instances: Set<ServiceInstance>
+  sorted?: readonly ServiceInstance[] | undefined
+  /** The spellings of the service's name, each with its tags. */
+  tags: readonly (readonly [string, readonly string[]])[]
+}
+
+/**
+ * A copy of a datacenter's catalog, indexed by node and by service. Writing what it already has changes nothing.
+ *
+ * @example
+ * const table = new CatalogTable('dc1', Date.now)
+ * table.set(toNode({ name: 'db-1', address: '10.0.0.7' }), [toService({ name: 'postgres', port: 5432 })])
+ */
+export class CatalogTable implements CatalogView {
+  readonly datacenter: string
+  readonly #wallClock: () => number
+  readonly #beforeRead: () => void
+  readonly #nodes = new Map<string, NodeRow>()
+  /** By lowercase name. */
+  readonly #services = new Map<string, ServiceRow>()
+  readonly #indexes = new Map<CatalogResource, number>()
+  readonly #listeners = new Set<(changed: ReadonlySet<CatalogResource>) => void>()
+  #sortedNodes: readonly CatalogNode[] | undefined
+  #tags: ReadonlyMap<string, readonly string[]> | undefined
+  #index: number
+  /** The index of resources that do not exist: when one last disappeared. */
+  #absentIndex: number
+  /** The changes of the current batch, and the index that they get. */
+  #batch: { readonly changed: Set<CatalogResource>; readonly index: number } | undefined
+
+  /**
+   * @param wallClock - Returns the milliseconds since the Unix epoch.
+   * @param beforeRead - Lets a writer that defers its writes catch up.
+   */
+  constructor(datacenter: string, wallClock: () => number, beforeRead: () => void = () => {}) {
+    this.datacenter = datacenter
+    this.#wallClock = wallClock
+    this.#beforeRead = beforeRead
+    this.#index = this.#absentIndex = Math.max(1, Math.floor(wallClock() * 1000))
+    for (const resource of ['services', 'nodes', 'checks'] as const) this.#indexes.set(resource, this.#index)
+  }
+
+  get index(): number {
+    this.#beforeRead()
+    return this.#index
+  }
+
+  indexOf(resource: CatalogResource): number {
+    this.#beforeRead()
+    return this.#indexes.get(resource) ?? this.#absentIndex
+  }
+
+  nodes(): readonly CatalogNode[] {
+    this.#beforeRead()
+    this.#sortedNodes ??= Object.freeze([...this.#nodes.values()].map(({ node }) => node).sort(byName))
+    return this.#sortedNodes
+  }
+
+  node(name: string): CatalogNode | undefined {
+    this.#beforeRead()
+    return this.#nodes.get(name)?.node
+  }
+
+  services(): ReadonlyMap<string, readonly string[]> {
+    this.#beforeRead()
+    this.#tags ??= new Map([...this.#services.values()].flatMap(({ tags }) => tags).sort(([a], [b]) => compare(a, b)))
+    return this.#tags
+  }
+
+  instances(service: string): readonly ServiceInstance[] {
+    this.#beforeRead()
+    const row = this.#services.get(service.toLowerCase())
+    return row === undefined ? NONE : (row.sorted ??= sortInstances([...row.instances]))
+  }
+
+  instancesOn(node: string): readonly ServiceInstance[] {
+    this.#beforeRead()
+    const row = this.#nodes.get(node)
+    if (row === undefined) return NONE
+    return (row.sorted ??= sortInstances([...row.services.values()].map(({ instance }) => instance)))
+  }
+
+  subscribe(listener: (changed: ReadonlySet<CatalogResource>) => void): () => void {
+    const subscription = (changed: ReadonlySet<CatalogResource>): void => listener(changed)
+    this.#listeners.add(subscription)
+    return () => void this.#listeners.delete(subscription)
+  }
+
+  /** Makes several writes under one index, and notifies the subscribers once. */
+  batch(write: () => void): void {
+    if (this.#batch !== undefined) return write()
+    const changed = new Set<CatalogResource>()
+    const index = Math.max(this.#index + 1, Math.floor(this.#wallClock() * 1000))
+    this.#batch = { changed, index }
+    try {
+      write()
+    } finally {
+      this.#batch = undefined
+      if (changed.size > 0) this.#commit(changed, index)
+    }
+  }
+
+  /** Adds a node with all of its services, or replaces it. */
+  set(description: NodeDescription, services: readonly Service[]): void {
+    this.batch(() => {
+      const old = this.#nodes.get(description.name)
+      const node = old !== undefined && isEqual(old.description, description) ? old.node : this.#toNode(description)
+      const rows = new Map<string, { service: Service; instance: ServiceInstance }>()
+      for (const service of services) {
+        const known = old?.services.get(service.id)
+        const isSame = known !== undefined && isEqual(known.service, service)
+        const isCurrent = isSame && node === old?.node
+        rows.set(service.id, {
+          service,
+          instance: isCurrent ? known.instance : this.#toInstance(service, node, known?.instance, isSame),
+        })
+      }
+      this.#replace(description.name, { description, node, services: rows })
+    })
+  }
+
+  /** Removes a node and its services. */
+  delete(name: string): void {
+    this.batch(() => this.#replace(name, undefined))
+  }
+
+  #toNode(description: NodeDescription): CatalogNode {
+    const old = this.#nodes.get(description.name)
+    const index = this.#batch?.index as number
+    const isSame = old !== undefined && isEqual({ ...old.description, checks: 0 }, { ...description, checks: 0 })
+    return Object.freeze({
+      ...description,
+      datacenter: this.datacenter,
+      status: worstStatus(description.checks),
+      createIndex: old?.node.createIndex ?? index,
+      modifyIndex: isSame ? old.node.modifyIndex : index,
+    })
+  }
+
+  #toInstance(service: Service, node: CatalogNode, old: ServiceInstance | undefined, isSame: boolean): ServiceInstance {
+    const index = this.#batch?.index as number
+    return Object.freeze({
+      ...service,
+      host: service.address || node.address,
+      status: worstStatus([node, ...service.checks]),
+      node,
+      createIndex: old?.createIndex ?? index,
+      modifyIndex: isSame && old !== undefined ? old.modifyIndex : index,
+    })
+  }
+
+  #replace(name: string, row: NodeRow | undefined): void {
+    const changed = this.#batch?.changed as Set<CatalogResource>
+    const old = this.#nodes.get(name)
+    let isChanged = old?.node !== row?.node
+    if (isChanged) {
+      this.#sortedNodes = undefined
+      if (row?.node.modifyIndex !== old?.node.modifyIndex || row?.node.modifyIndex === this.#batch?.index)
+        changed.add('nodes')
+      if (!isEqual(old?.node.checks ?? NONE, row?.node.checks ?? NONE)) changed.add('checks')
+    }
+    for (const id of new Set([...(old?.services.keys() ?? []), ...(row?.services.keys() ?? [])])) {
+      const [before, after] = [old?.services.get(id)?.instance, row?.services.get(id)?.instance]
+      if (before === after) continue
+      isChanged = true
+      if (before !== undefined) this.#instancesToChange(before.name, changed).delete(before)
+      if (after !== undefined) this.#instancesToChange(after.name, changed).add(after)
+      if (!isEqual(describeChecks(before), describeChecks(after))) changed.add('checks')
+    }
+    if (!isChanged) return
+    changed.add(`node:${name}`)
+    if (row === undefined) this.#nodes.delete(name)
+    else this.#nodes.set(name, row)
+  }
+
+  #instancesToChange(service: string, changed: Set<CatalogResource>): Set<ServiceInstance> {
+    const key = service.toLowerCase()
+    const row = this.#services.get(key) ?? { instances: new Set(), tags: NONE }
+    this.#services.set(key, row)
+    row.sorted = undefined
+    changed.add(`service:${key}`)
+    return row.instances
+  }
+
+  #commit(changed: Set<CatalogResource>, index: number): void {
+    this.#index = index
+    for (const resource of changed) {
+      const name = resource.slice(resource.indexOf(':') + 1)
+      if (resource.startsWith('service:') && this.#updateTags(name)) changed.add('services')
+      const rows = resource.startsWith('service:') ? this.#services : resource.startsWith('node:') && this.#nodes
+      if (rows === false || rows.has(name)) this.#indexes.set(resource, index)
+      else {
+        this.#indexes.delete(resource)
+        this.#absentIndex = index
+      }
+    }
+    for (const listener of Array.from(this.#listeners)) safely(() => listener(changed))
+  }
+
+  /** Returns whether the result of `services()` has changed. */
+  #updateTags(key: string): boolean {
+    const row = this.#services.get(key) as ServiceRow
+    if (row.instances.size === 0) this.#services.delete(key)
+    const unions = new Map<string, Set<string>>()
+    for (const { name, tags } of row.instances) {
+      const union = unions.get(name) ?? new Set()
+      unions.set(name, union)
+      for (const tag of tags) union.add(tag)
+    }
+    const tags = [...unions].map(([name, union]) => [name, Object.freeze([...union].sort())] as const)
+    tags.sort(([a], [b]) => compare(a, b))
+    if (isEqual(row.tags, tags)) return false
+    row.tags = tags
+    this.#tags = undefined
+    return true
+  }
+}
+
+/** A list of checks also shows the name and tags of each check's service. */
+function describeChecks(instance: ServiceInstance | undefined): unknown {
+  return instance === undefined || instance.checks.length === 0 ? null : [instance.name, instance.tags, instance.checks]
+}
+
+function isEqual(a: unknown, b: unknown): boolean {
+  return a === b || JSON.stringify(a) === JSON.stringify(b)
+}
+
+function sortInstances(instances: ServiceInstance[]): readonly ServiceInstance[] {
+  return Object.freeze(instances.sort((a, b) => byName(a.node, b.node) || compare(a.id, b.id)))
+}
+
+function byName(a: CatalogNode, b: CatalogNode): number {
+  return compare(a.name, b.name)
+}
+
+function compare(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0
+}

@@ -1,0 +1,70 @@
+import type { CatalogResource, CatalogView, ServiceInstance } from './api.ts'
+
+type Instances = readonly ServiceInstance[]
+
+/** The iterators of `catalog.watch()`. They buffer nothing: each reads the catalog when its consumer asks. */
+export class Watches {
+  /** The functions that wake the iterators that are waiting for a change. */
+  readonly #waiting = new Map<CatalogResource, Set<() => void>>()
+  #isReady = false
+  #isClosed = false
+
+  /** @param ready - Resolves when the view is complete. */
+  constructor(view: CatalogView, ready: Promise<void>) {
+    view.subscribe((changed) => this.#wake(changed))
+    void ready.then(() => {
+      this.#isReady = true
+      this.#wake(this.#waiting.keys())
+    })
+  }
+
+  /** Yields the result of `select` whenever it has other instances than the last one. */
+  open(service: string, select: () => Instances, signal: AbortSignal | undefined): AsyncIterableIterator<Instances> {
+    const resource = `service:${service.toLowerCase()}` as const
+    const ended = new AbortController()
+    let last: Instances | undefined
+    const next = async (): Promise<IteratorResult<Instances, undefined>> => {
+      while (!this.#isClosed && !ended.signal.aborted && signal?.aborted !== true) {
+        const value = this.#isReady ? select() : undefined
+        if (value !== undefined && !hasSameItems(value, last)) return { done: false, value: (last = value) }
+        await this.#nextChange(resource, signal === undefined ? [ended.signal] : [ended.signal, signal])
+      }
+      return { done: true, value: undefined }
+    }
+    const iterator: AsyncIterableIterator<Instances> = {
+      next,
+      return: () => (ended.abort(), next()),
+      [Symbol.asyncIterator]: () => iterator,
+    }
+    return iterator
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#wake(this.#waiting.keys())
+  }
+
+  #nextChange(resource: CatalogResource, signals: readonly AbortSignal[]): Promise<void> {
+    const waiting = this.#waiting.get(resource) ?? new Set()
+    this.#waiting.set(resource, waiting)
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        waiting.delete(wake)
+        if (waiting.size === 0) this.#waiting.delete(resource)
+        for (const signal of signals) signal.removeEventListener('abort', wake)
+        resolve()
+      }
+      waiting.add(wake)
+      for (const signal of signals) signal.addEventListener('abort', wake)
+    })
+  }
+
+  #wake(resources: Iterable<CatalogResource>): void {
+    for (const resource of resources) for (const wake of this.#waiting.get(resource) ?? []) wake()
+  }
+}
+
+function hasSameItems(a: Instances, b: Instances | undefined): boolean {
+  const others = new Set(b)
+  return a.length === b?.length && a.every((instance) => others.has(instance))
+}

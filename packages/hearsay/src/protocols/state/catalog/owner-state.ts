@@ -1,0 +1,107 @@
+import { utf8Length } from '../../../base/utf8.ts'
+import type { Cursor, Delta, Entry } from './protocol.ts'
+
+/** Beyond this number of tombstones, the older half is discarded. */
+const MAX_TOMBSTONES = 512
+/** An upper bound for the version and the length prefixes of an encoded entry. */
+const ENTRY_OVERHEAD_BYTES = 16
+
+/** Returns an upper bound for the encoded size of an entry. */
+export function entryBytes({ key, value }: Pick<Entry, 'key' | 'value'>): number {
+  return ENTRY_OVERHEAD_BYTES + utf8Length(key) + (value?.length ?? 0)
+}
+
+/** The entries of one instance of one member, at their owner or at a replica. */
+export class OwnerState implements Cursor {
+  readonly owner: number
+  /** In the order of their versions. */
+  readonly entries: Map<string, Entry> = new Map()
+  version = 0
+  floor = 0
+  bytes = 0
+  /** The version at which a transfer in several chunks ends. */
+  #latest = 0
+  #tombstones = 0
+
+  constructor(owner: number) {
+    this.owner = owner
+  }
+
+  /** Whether the entries are exactly those that the owner had at `version`. Only then may they be read or sent. */
+  get isComplete(): boolean {
+    return this.version > 0 && this.version >= this.#latest
+  }
+
+  /** Sets or deletes a key, at the owner. */
+  write(key: string, value: Uint8Array | undefined): void {
+    this.#latest = ++this.version
+    this.#put({ key, version: this.version, value })
+    this.#discardTombstones()
+  }
+
+  /** Returns what a replica lacks, in about `maxBytes` at most, or undefined if this state has nothing for it. */
+  deltaFor(replica: Pick<Cursor, 'version' | 'floor'>, maxBytes: number): Delta | undefined {
+    if (!this.isComplete || this.version <= replica.version) return undefined
+    const hasMissedDeletions = replica.version < this.floor && replica.floor < this.floor
+    const since = hasMissedDeletions ? 0 : replica.version
+    const entries: Entry[] = []
+    let [bytes, version] = [0, this.version]
+    for (const entry of this.entries.values()) {
+      if (entry.version <= since) continue
+      if (bytes >= maxBytes) {
+        version = entry.version - 1
+        break
+      }
+      entries.push(entry)
+      bytes += entryBytes(entry)
+    }
+    return { owner: this.owner, since, version, floor: this.floor, latest: this.version, entries }
+  }
+
+  /** Applies a delta at a replica, and returns whether it was new and applicable. */
+  apply({ since, version, floor, latest, entries }: Delta): boolean {
+    // A sender that is behind the source of the earlier chunks could restore entries that have since been deleted.
+    if (latest < this.#latest || since > this.version || version > latest) return false
+    const isReset = since === 0 && (this.version === 0 || Math.max(this.version, this.floor) < floor)
+    if (!isReset && version <= this.version) return false
+    if (isReset) {
+      this.entries.clear()
+      this.version = this.bytes = this.#tombstones = 0
+      this.floor = version === latest ? floor : latest
+    }
+    for (const entry of entries) {
+      if (entry.version <= this.version || entry.version > version) continue
+      this.version = entry.version
+      this.#put(entry)
+    }
+    this.version = version
+    this.#latest = latest
+    if (this.isComplete) this.#discardTombstones()
+    return true
+  }
+
+  #put(entry: Entry): void {
+    this.#remove(entry.key)
+    this.entries.set(entry.key, entry)
+    this.bytes += entryBytes(entry)
+    if (entry.value === undefined) this.#tombstones++
+  }
+
+  #remove(key: string): void {
+    const entry = this.entries.get(key)
+    if (entry === undefined) return
+    this.entries.delete(key)
+    this.bytes -= entryBytes(entry)
+    if (entry.value === undefined) this.#tombstones--
+  }
+
+  #discardTombstones(): void {
+    if (this.#tombstones <= MAX_TOMBSTONES) return
+    for (const { key, version, value } of this.entries.values()) {
+      if (this.#tombstones <= MAX_TOMBSTONES / 2) return
+      if (value !== undefined) continue
+      this.#remove(key)
+      this.floor = Math.max(this.floor, version)
+    }
+  }
+}

@@ -1,0 +1,83 @@
+import { BYTES, FLAG, list, optional, record, TEXT, UINT } from '../../../core/fields.ts'
+import type { Protocol } from '../../../core/protocol.ts'
+
+/** The largest value of one entry, in bytes. */
+export const MAX_ENTRY_BYTES = 65_536
+/** The most that one member may publish, in bytes. */
+export const MAX_STATE_BYTES: number = 16 * 1024 * 1024
+/** A response ends with the first entry that takes it past this size. */
+export const CHUNK_BYTES = 131_072
+/** The most owners that one message names. */
+export const MAX_OWNERS = 4096
+/** The number of groups into which owners are divided for checksums. */
+export const BUCKETS = 32
+
+/** A key and its value. An entry without a value is a tombstone. */
+export interface Entry {
+  readonly key: string
+  /** Increases with each write of the owner, whatever the key. */
+  readonly version: number
+  readonly value?: Uint8Array | undefined
+}
+
+/** How much of an owner's state a node has. */
+export interface Cursor {
+  /** The instance id of the member that writes the state. */
+  readonly owner: number
+  readonly version: number
+  /** The node has applied all deletions up to this version, and may have discarded their tombstones. */
+  readonly floor: number
+}
+
+/** An owner's entries with versions in `(since, version]`, in order. If `since` is 0, they replace the state. */
+export interface Delta extends Cursor {
+  readonly since: number
+  /** The sender's version. If it is above `version`, the delta is one chunk of several. */
+  readonly latest: number
+  readonly entries: readonly Entry[]
+}
+
+/** The tags of the catalog's messages. */
+export const CATALOG_TAGS = { push: 0, checksums: 1, pull: 2, response: 3 } as const
+
+/** A message of the catalog protocol. */
+export type CatalogMessage =
+  | { readonly tag: typeof CATALOG_TAGS.push; readonly deltas: readonly Delta[] }
+  | { readonly tag: typeof CATALOG_TAGS.checksums; readonly sums: readonly number[]; readonly isReply: boolean }
+  /** `isFirstSync` is set by a node that has joined, is not ready, and names every owner that it lacks. */
+  | { readonly tag: typeof CATALOG_TAGS.pull; readonly cursors: readonly Cursor[]; readonly isFirstSync: boolean }
+  | {
+      readonly tag: typeof CATALOG_TAGS.response
+      readonly deltas: readonly Delta[]
+      /** The owners whose entries did not fit. */
+      readonly remaining: readonly number[]
+      /** Whether the pull was a first sync, and the responder is ready. */
+      readonly isFirstSync: boolean
+    }
+
+/** The events of the catalog's layer. */
+export type CatalogEvent =
+  /** This node has a newer, complete state of a live member. */
+  | { readonly type: 'state-changed'; readonly member: string }
+  /** A member's state exceeds the size limit, and was discarded. */
+  | { readonly type: 'state-too-large' }
+  | { readonly type: 'ready' }
+
+const CURSOR = { owner: UINT, version: UINT, floor: UINT }
+const ENTRIES = list(record<Entry>({ key: TEXT, version: UINT, value: optional(BYTES) }), CHUNK_BYTES)
+const DELTAS = list(record<Delta>({ ...CURSOR, since: UINT, latest: UINT, entries: ENTRIES }), MAX_OWNERS)
+
+/** Replicates the entries that each member owns to all other members. */
+export const CATALOG_PROTOCOL: Protocol<CatalogMessage, CatalogEvent> = {
+  name: 'catalog',
+  id: 39,
+  version: 1,
+  tags: CATALOG_TAGS,
+  codecs: {
+    [CATALOG_TAGS.push]: record({ deltas: DELTAS }),
+    [CATALOG_TAGS.checksums]: record({ sums: list(UINT, BUCKETS), isReply: FLAG }),
+    [CATALOG_TAGS.pull]: record({ cursors: list(record<Cursor>(CURSOR), MAX_OWNERS), isFirstSync: FLAG }),
+    [CATALOG_TAGS.response]: record({ deltas: DELTAS, remaining: list(UINT, MAX_OWNERS), isFirstSync: FLAG }),
+  },
+  maxMessageBytes: 4 * CHUNK_BYTES,
+}
