@@ -6,6 +6,7 @@ import {
   INVALIDATION_PROTOCOL,
   INVALIDATION_TAGS,
 } from '../../packages/hearsay/src/protocols/dissemination/invalidation/index.ts'
+import { CATALOG_PROTOCOL, CATALOG_TAGS } from '../../packages/hearsay/src/protocols/state/catalog/protocol.ts'
 import { RING_PROTOCOL, RING_TAGS } from '../../packages/hearsay/src/protocols/sharding/protocol.ts'
 import * as protocols from '../../packages/hearsay/src/protocols/index.ts'
 import {
@@ -155,6 +156,9 @@ const deltaGroup = fc.record({
 const invalidations = few(
   fc.record({ cache: topic, scope: fc.constantFrom('key', 'prefix', 'tag', 'all'), target: topic, isInRedis: flag }),
 )
+const catalogCursor = { owner: uint, version: uint, floor: uint }
+const catalogEntry = fc.record({ key: topic, version: uint, value: bytes }, { requiredKeys: ['key', 'version'] })
+const catalogDeltas = few(fc.record({ ...catalogCursor, since: uint, latest: uint, entries: few(catalogEntry) }))
 const invalidationBatch = { publisher: uint, sequence: uint, items: invalidations }
 const detour = fc.record({ peer, isSecondHop: flag })
 
@@ -291,6 +295,10 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     members: few(fc.record({ instance: uint, version: uint })),
     left: few(uint),
   }),
+  of(CATALOG_PROTOCOL, CATALOG_TAGS.push, { deltas: catalogDeltas }),
+  of(CATALOG_PROTOCOL, CATALOG_TAGS.checksums, { sums: few(uint), isReply: flag }),
+  of(CATALOG_PROTOCOL, CATALOG_TAGS.pull, { cursors: few(fc.record(catalogCursor)), isFirstSync: flag }),
+  of(CATALOG_PROTOCOL, CATALOG_TAGS.response, { deltas: catalogDeltas, remaining: few(uint), isFirstSync: flag }),
   of(RING_PROTOCOL, RING_TAGS.load, { ring: topic, load: float }),
   of(HEARTBEAT_PROTOCOL, HEARTBEAT_TAGS.heartbeat, { instanceId: uint, sequence: uint }),
   of(CYCLON_PROTOCOL, CYCLON_TAGS.join, {}),

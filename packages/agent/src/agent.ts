@@ -2,7 +2,6 @@ import { join } from 'node:path'
 import {
   createNode,
   HearsayError,
-  type HearsayNode,
   type LeaveResult,
   type Member,
   type MemberStatus,
@@ -27,12 +26,12 @@ import { logEvents } from './log/log-events.ts'
 import { RecentLog } from './log/recent-log.ts'
 import { AgentMetrics } from './metrics/agent-metrics.ts'
 import type { OpenTelemetryMeter } from './metrics/open-telemetry.ts'
-import { type AgentOptions, toNodeOptions, type ReloadResult } from './options.ts'
+import { type AgentNode, type AgentOptions, toNodeOptions, type ReloadResult } from './options.ts'
 import { Readiness } from './readiness.ts'
 import { RecentWarnings } from './recent-warnings.ts'
 import { VERSION } from './version.ts'
 
-export type { AgentOptions, ReloadResult }
+export type { AgentNode, AgentOptions, ReloadResult }
 
 /**
  * A node together with its HTTP API, Serf RPC server, metrics and event handlers. Create one with {@link createAgent}.
@@ -43,7 +42,7 @@ export type { AgentOptions, ReloadResult }
  */
 export class Agent implements AsyncDisposable {
   /** The underlying node, for using the library API in the same process. */
-  readonly node: HearsayNode
+  readonly node: AgentNode
   /** Resolves when the agent has stopped, for any reason. */
   readonly closed: Promise<void>
   readonly #options: AgentOptions
@@ -61,7 +60,7 @@ export class Agent implements AsyncDisposable {
   #leaving: Promise<LeaveResult> | undefined
 
   /** @internal Use `createAgent()`. */
-  constructor(options: AgentOptions, node: HearsayNode, log: RecentLog) {
+  constructor(options: AgentOptions, node: AgentNode, log: RecentLog) {
     this.#options = options
     this.node = node
     this.#log = log

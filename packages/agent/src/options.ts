@@ -1,8 +1,14 @@
 import type { HearsayNode, NodeOptions } from 'hearsay'
+import { catalog, type CatalogOptions } from 'hearsay/plugins'
 import type { AgentStoreOptions } from './agent-stores.ts'
 import type { AclOptions } from './consul/acl.ts'
 import type { HandlerOptions } from './handlers/handler-options.ts'
 import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
+
+type AgentPlugins = readonly [ReturnType<typeof catalog>]
+
+/** The node of an agent. It has the `catalog` plugin besides the default ones. */
+export type AgentNode = HearsayNode<AgentPlugins>
 
 /** The result of reloading the configuration: the keys of the settings that changed. */
 export interface ReloadResult {
@@ -13,7 +19,7 @@ export interface ReloadResult {
 }
 
 /** Options for {@link createAgent}: all node options, plus the agent's servers, stores and event handlers. */
-export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'> {
+export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'>, CatalogOptions {
   /** Allows a non-loopback `bind` address without encryption, like the node option `insecure`. Default: `false`. */
   readonly insecureGossip?: boolean | undefined
   /** Serves the HTTP API without authentication, on any address. Ignored if `token` is set. Default: `false`. */
@@ -68,8 +74,11 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
 }
 
 /** Returns the options without the agent-specific ones. */
-export function toNodeOptions(options: AgentOptions): NodeOptions {
+export function toNodeOptions(options: AgentOptions): NodeOptions<AgentPlugins> {
   const {
+    datacenter,
+    restartGraceMs,
+    plugins: ownPlugins = [],
     insecureGossip,
     insecureHttp: _insecureHttp,
     insecureRpc: _insecureRpc,
@@ -88,5 +97,6 @@ export function toNodeOptions(options: AgentOptions): NodeOptions {
     reload: _reload,
     ...nodeOptions
   } = options
-  return { ...nodeOptions, insecure: insecureGossip, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
+  const plugins = [catalog({ datacenter, restartGraceMs }), ...ownPlugins] as const
+  return { ...nodeOptions, plugins, insecure: insecureGossip, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
 }

@@ -20,6 +20,11 @@ export { GROUPS, differingGroups, isRunning } from './plugins/diagnostics/view-d
 export { type RingDescription, type RingParticipant, describeRings } from './plugins/ring/describe.ts'
 export { SHARD_COUNT, shardOf } from './protocols/sharding/placement.ts'
 
+// Copies of the catalog and their validation, for the agent's Consul-compatible interfaces
+export { toNode, toService, worstStatus } from './plugins/catalog/records.ts'
+export { selectInstances } from './plugins/catalog/select.ts'
+export { CatalogTable } from './plugins/catalog/table.ts'
+
 // Validation of configuration files, requests and scenarios without starting a node
 export { DEFAULT_LEAVE_TIMEOUT_MS } from './node/leave.ts'
 export { checkDelay, checkOptionTypes } from './node/option-types.ts'

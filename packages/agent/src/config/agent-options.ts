@@ -32,6 +32,8 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     key: keys.length > 0 ? keys : undefined,
     keyring: settingValue(settings, 'keyring'),
     label: settingValue(settings, 'label'),
+    datacenter: settingValue(settings, 'datacenter'),
+    restartGraceMs: readNumber(settings, 'restartGraceMs'),
     region: settingValue(settings, 'region'),
     zone: settingValue(settings, 'zone'),
     profile: oneOf(settings, 'profile', Object.keys(PROFILES) as ProfileName[]),

@@ -105,6 +105,18 @@ export const SETTINGS: readonly Setting[] = [
     placeholder: 'FILE',
     help: 'Serf JSON keyring in which key changes are saved; initialized from --key',
   },
+  {
+    key: 'datacenter',
+    kind: 'text',
+    placeholder: 'NAME',
+    help: 'name of this cluster in service discovery (default dc1)',
+  },
+  {
+    key: 'restartGraceMs',
+    kind: 'text',
+    placeholder: 'MS',
+    help: 'how long this agent’s services stay listed while it restarts (default 15000)',
+  },
   { key: 'region', kind: 'text', placeholder: 'REGION', help: 'region or data center of this member' },
   { key: 'zone', kind: 'text', placeholder: 'ZONE', help: 'availability zone or rack of this member' },
   { key: 'label', kind: 'text', placeholder: 'LABEL', help: 'cluster label; packets with another label are dropped' },

@@ -31,6 +31,7 @@ export type HearsayErrorCode =
   | 'ERR_NO_SUCH_KEY'
   | 'ERR_NO_SUCH_LEASE'
   | 'ERR_NO_SUCH_MEMBER'
+  | 'ERR_NO_SUCH_SERVICE'
   | 'ERR_OUTCOME_UNKNOWN'
   | 'ERR_PORT_IN_USE'
   | 'ERR_READ_ONLY_PARTITION'

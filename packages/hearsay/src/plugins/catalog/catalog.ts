@@ -98,7 +98,13 @@ export class NodeCatalog implements Catalog {
 
   updateNode(update: NodeUpdate): void {
     const object = ['object'] as const
-    checkOptionTypes(update, { id: ['string'], address: ['string'], meta: object, taggedAddresses: object, checks: ['array'] })
+    checkOptionTypes(update, {
+      id: ['string'],
+      address: ['string'],
+      meta: object,
+      taggedAddresses: object,
+      checks: ['array'],
+    })
     const { node } = this.#context
     const record = this.#own(keyOf(node.name))
     const current = record?.kind === 'node' ? record.node : { address: node.member(node.name)?.host ?? node.address }
@@ -202,7 +208,8 @@ export class NodeCatalog implements Catalog {
     let bytes = removed.reduce((sum, key) => sum - sizeOf(key), own.bytes)
     const changes = records.map(encodeRecord).flatMap(([key, json]) => {
       const [value, old] = [encodeUtf8(json), own.entries.get(key)]
-      if (value.length > MAX_ENTRY_BYTES) throw tooLarge(`"${key.trim().replace('\n', '/')}"`, value.length, MAX_ENTRY_BYTES)
+      if (value.length > MAX_ENTRY_BYTES)
+        throw tooLarge(`"${key.trim().replace('\n', '/')}"`, value.length, MAX_ENTRY_BYTES)
       if (old?.value !== undefined && sameBytes(old.value, value)) return []
       bytes += entryBytes({ key, value }) - (old === undefined ? 0 : entryBytes(old))
       return [{ key, value }]

@@ -52,6 +52,7 @@ export function checkGrace(graceMs: unknown): number {
 }
 
 function compactJson(fields: object): string {
-  const isEmpty = (value: unknown): boolean => (typeof value === 'object' ? Object.keys(value ?? {}).length === 0 : !value)
+  const isEmpty = (value: unknown): boolean =>
+    typeof value === 'object' ? Object.keys(value ?? {}).length === 0 : !value
   return JSON.stringify(Object.fromEntries(Object.entries(fields).filter(([, value]) => !isEmpty(value))))
 }
