@@ -1,4 +1,5 @@
 import type { GenericSchema } from 'valibot'
+import { dnsQuery } from '../../packages/agent/src/dns/dns-routes.ts'
 import * as node from '../../packages/agent/src/http/bodies.ts'
 import * as store from '../../packages/agent/src/http/store-bodies.ts'
 
@@ -75,6 +76,7 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
     ['GET info', 'InfoResponse', 'Describe the agent'],
     ['GET stats', 'StatsResponse', "Get the agent's counters"],
     ['GET why', 'WhyResponse', "Explain a member's status", { query: node.whyQuery }],
+    ['GET dns', 'DnsResponse', 'Explain the answer to a DNS query', { query: dnsQuery }],
     ['GET views', 'ViewsResponse', 'Compare the views of all members'],
     ['GET view', 'ViewResponse', "Get one member's view", { query: node.viewQuery }],
     ['GET doctor', 'DoctorResponse', 'Check the cluster for problems'],

@@ -16,6 +16,8 @@ import { Acl } from './consul/acl.ts'
 import type { ConsulApi } from './consul/consul-api.ts'
 import { refusalRoutes } from './consul/refusal-routes.ts'
 import { redactedSettings } from './diagnosis/process-report.ts'
+import { dnsSettings } from './dns/dns-options.ts'
+import { DnsServer } from './dns/dns-server.ts'
 import { checkHandler } from './handlers/handler-options.ts'
 import { EventHandlers } from './handlers/handlers.ts'
 import type { HandlerAgent } from './handlers/program-environment.ts'
@@ -47,6 +49,7 @@ export class Agent implements AsyncDisposable {
   readonly closed: Promise<void>
   readonly #options: AgentOptions
   readonly #servers: AgentServers
+  readonly #dns: DnsServer
   readonly #readiness: Readiness
   readonly #metrics: AgentMetrics
   readonly #stores: AgentStores
@@ -71,12 +74,14 @@ export class Agent implements AsyncDisposable {
     this.#warnings = new RecentWarnings(node)
     this.#handlers = this.#createHandlers()
     this.#readiness = new Readiness(node)
-    this.#metrics = new AgentMetrics(node, options.metricsCompat)
+    this.#dns = new DnsServer({ catalog: node.catalog, nodeName: node.name }, dnsSettings(options.dns), options.logger)
+    this.#metrics = new AgentMetrics(node, this.#dns.stats, options.metricsCompat)
     this.#servers = new AgentServers(options, {
       node,
       stores: this.#stores,
       readiness: this.#readiness,
       metrics: this.#metrics,
+      dns: this.#dns,
       logger: options.logger,
       log,
       info: () => this.info(),
@@ -95,6 +100,7 @@ export class Agent implements AsyncDisposable {
     this.#handlers.start()
     await this.#stores.openAtStartup()
     await this.#servers.listen()
+    await this.#dns.listen()
   }
 
   /** The `host:port` of the HTTP API, or undefined if it is disabled. */
@@ -118,6 +124,11 @@ export class Agent implements AsyncDisposable {
     return this.#servers.monitorAddress
   }
 
+  /** The `host:port` of the DNS server, for UDP and TCP, or undefined if it is disabled. */
+  get dnsAddress(): string | undefined {
+    return this.#dns.address
+  }
+
   /** The `host:port` of the Serf RPC server, or undefined if it is disabled. */
   get rpcAddress(): string | undefined {
     return this.#servers.rpc?.address
@@ -138,6 +149,7 @@ export class Agent implements AsyncDisposable {
       http: this.httpAddress ?? 'off',
       rpc: this.#servers.rpc ?? null,
       monitor: this.monitorAddress ?? 'off',
+      dns: this.dnsAddress ?? 'off',
       version: VERSION,
       pid: process.pid,
       uptimeMs: this.#uptimeMs(),
@@ -300,7 +312,7 @@ export class Agent implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    await Promise.all([this.#servers.close(), this.node.close(), this.#handlers.close()])
+    await Promise.all([this.#servers.close(), this.#dns.close(), this.node.close(), this.#handlers.close()])
     this.#stopLog.abort()
     this.#resolveClosed()
   }
@@ -327,7 +339,7 @@ const RESPONSE_GRACE_MS = 50
  * Starts an agent, and resolves once it has bound its ports.
  *
  * @throws {HearsayError} The errors of `createNode()` and `node.store()`; `ERR_BAD_OPTION` for an invalid handler
- *   or token; `ERR_BAD_ADDRESS`, `ERR_INSECURE_BIND` or `ERR_PORT_IN_USE` for the HTTP or RPC address; `ERR_FILE` if
+ *   or token; `ERR_BAD_ADDRESS`, `ERR_INSECURE_BIND` or `ERR_PORT_IN_USE` for the HTTP, DNS or RPC address; `ERR_FILE` if
  *   the generated token cannot be saved; `ERR_ABORTED` if `signal` aborts during startup.
  * @example
  * const agent = await createAgent({ name: 'web-1', bind: '127.0.0.1:7946', http: '127.0.0.1:8500' })
@@ -339,6 +351,7 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   handlers.forEach(checkHandler)
   checkAccess(options)
   void new Acl(options.acl) // validates the rules before a port is bound
+  dnsSettings(options.dns)
   checkLeaveTimeout(options)
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options

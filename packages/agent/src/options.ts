@@ -2,6 +2,7 @@ import type { HearsayNode, NodeOptions } from 'hearsay'
 import { catalog, type CatalogOptions } from 'hearsay/plugins'
 import type { AgentStoreOptions } from './agent-stores.ts'
 import type { AclOptions } from './consul/acl.ts'
+import type { DnsOptions } from './dns/dns-options.ts'
 import type { HandlerOptions } from './handlers/handler-options.ts'
 import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
 
@@ -48,6 +49,11 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
    */
   readonly monitor?: string | undefined
   /**
+   * The `host:port` of the DNS server, which answers Consul's names such as `web.service.consul`, or its options.
+   * Default: `false` (disabled).
+   */
+  readonly dns?: string | false | DnsOptions | undefined
+  /**
    * The `host:port` of the Serf RPC server, used by the `serf` CLI. Serf's port is 7373. Default: `false` (disabled).
    */
   readonly rpc?: string | false | undefined
@@ -87,6 +93,7 @@ export function toNodeOptions(options: AgentOptions): NodeOptions<AgentPlugins> 
     acl: _acl,
     http: _http,
     monitor: _monitor,
+    dns: _dns,
     rpc: _rpc,
     rpcAuthKey: _rpcAuthKey,
     metricsCompat: _metricsCompat,

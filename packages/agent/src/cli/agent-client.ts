@@ -8,6 +8,7 @@ import type {
   CoordinatesResponse,
   DebugResponse,
   DifferenceResponse,
+  DnsResponse,
   DoctorResponse,
   ErrorResponse,
   EventResponse,
@@ -159,6 +160,10 @@ export class AgentClient {
   /** @param b - Defaults to the agent itself. */
   rtt(a: string, b?: string): Promise<RttResponse> {
     return this.#request('GET', withQuery('rtt', { a, b }))
+  }
+
+  dns(name: string, type: string): Promise<DnsResponse> {
+    return this.#request('GET', withQuery('dns', { name, type }))
   }
 
   rings(): Promise<RingsResponse> {

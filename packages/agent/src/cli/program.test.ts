@@ -9,7 +9,7 @@ const GROUPS = {
   'Manage the cluster:': ['members', 'join', 'leave', 'remove', 'tags', 'keys'],
   'Send and receive messages:': ['publish', 'subscribe', 'event', 'query', 'monitor'],
   'Read and write shared state:': ['store', 'alertmanager'],
-  'Inspect and diagnose:': 'status info doctor why diff-views ping reach rtt ring trace top debug'.split(' '),
+  'Inspect and diagnose:': 'status info doctor why diff-views ping reach rtt ring dns trace top debug'.split(' '),
   'Other commands:': ['completion', 'help'],
 }
 

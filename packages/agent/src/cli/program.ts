@@ -47,6 +47,7 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
     reach: async () => (await import('./commands/reach.ts')).reachCommand(),
     rtt: async () => (await import('./commands/rtt.ts')).rttCommand(),
     ring: async () => (await import('./commands/ring.ts')).ringCommand(),
+    dns: async () => (await import('./commands/dns.ts')).dnsCommand(),
     trace: async () => (await import('./commands/trace.ts')).traceCommand(),
     top: async () => (await import('./commands/top.ts')).topCommand(),
     debug: async () => (await import('./commands/debug.ts')).debugCommand(),

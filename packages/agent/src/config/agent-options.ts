@@ -8,6 +8,7 @@ import { COMPATIBLE_METRICS, type CompatibleMetrics } from '../metrics/agent-met
 import type { AgentOptions } from '../options.ts'
 import { ConfigError } from './config-error.ts'
 import { oneOf, listOf, settingValue } from './load-config.ts'
+import { readDns } from './read-dns.ts'
 import { readHandlers } from './read-handlers.ts'
 import { coerceSettings } from './coerce-settings.ts'
 import { readStores } from './read-stores.ts'
@@ -59,6 +60,7 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     rpc: parseOff(settingValue<string>(settings, 'rpc')),
     rpcAuthKey: readSecret(settings, 'rpcAuthFile'),
     monitor: settingValue(settings, 'monitor'),
+    dns: [...settings.keys()].some((key) => key.startsWith('dns')) ? readDns(settings) : undefined,
     metricsCompat: listOf<CompatibleMetrics>(settings, 'metricsCompat', COMPATIBLE_METRICS),
     dataDir: settingValue(settings, 'dataDir'),
     stores: readStores(settings.get('stores')),

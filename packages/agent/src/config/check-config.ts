@@ -1,6 +1,7 @@
 import { HearsayError } from 'hearsay'
 import { checkOptions, validateStoreOptions } from 'hearsay/internal'
 import { checkAccess } from '../access/agent-access.ts'
+import { dnsSettings } from '../dns/dns-options.ts'
 import type { LogOptions } from '../log/agent-log.ts'
 import { type AgentOptions, toNodeOptions } from '../options.ts'
 import { agentOptions, logOptions } from './agent-options.ts'
@@ -37,5 +38,6 @@ function checkAgent(options: AgentOptions): void {
   const { stores = {}, partition } = options
   checkOptions(toNodeOptions(options))
   checkAccess(options)
+  dnsSettings(options.dns)
   for (const [name, store] of Object.entries(stores)) validateStoreOptions(name, store, partition)
 }

@@ -1,4 +1,4 @@
-import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
+import { DEFAULT_DNS_ADDRESS, DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
 
 /**
  * The shape of a setting's value.
@@ -78,6 +78,28 @@ export const SETTINGS: readonly Setting[] = [
     kind: 'text',
     placeholder: 'HOST:PORT',
     help: 'separate, unauthenticated address for health checks and metrics (default: served on --http)',
+  },
+  {
+    key: 'dns',
+    kind: 'text',
+    placeholder: 'HOST:PORT',
+    help: `address of the DNS server, or "off" (default ${DEFAULT_DNS_ADDRESS} if --http has its default, otherwise off)`,
+  },
+  { key: 'dnsDomain', kind: 'text', placeholder: 'DOMAIN', help: 'domain of the DNS names (default consul)' },
+  {
+    key: 'dnsServiceTtl',
+    kind: 'map',
+    placeholder: 'NAME=DURATION',
+    help: 'TTL of a service’s DNS records; NAME may end with *; repeatable (default 0s)',
+  },
+  { key: 'dnsNodeTtl', kind: 'text', placeholder: 'DURATION', help: 'TTL of a node’s DNS records (default 0s)' },
+  { key: 'dnsNegativeTtl', kind: 'text', placeholder: 'DURATION', help: 'TTL of negative DNS answers (default 0s)' },
+  { key: 'dnsOnlyPassing', kind: 'switch', placeholder: '', help: 'leave instances with a warning out of DNS answers' },
+  {
+    key: 'dnsRateLimit',
+    kind: 'text',
+    placeholder: 'COUNT',
+    help: 'UDP queries per second from one /24 network; further ones must use TCP (default 1000)',
   },
   {
     key: 'metricsCompat',

@@ -2,6 +2,8 @@ import { createRequire } from 'node:module'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { HearsayNode, LeaveResult, NodeEvent } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
+import { addDnsRoutes } from '../dns/dns-routes.ts'
+import type { DnsServer } from '../dns/dns-server.ts'
 import { addAlertmanagerRoutes } from './alertmanager-routes.ts'
 import { eventBody, eventsQuery, joinBody, decodePayload, removeBody, tagChangesBody, tagsBody } from './bodies.ts'
 import { addControlRoutes, type ControlTarget } from './control-routes.ts'
@@ -36,6 +38,7 @@ import { validate } from './validate.ts'
 export interface RouteTarget extends MonitorTarget, ControlTarget {
   readonly node: HearsayNode
   readonly stores: AgentStores
+  readonly dns: DnsServer
   info(): InfoResponse
   status(): StatusResponse
   /** The agent's settings without its secrets. */
@@ -78,6 +81,7 @@ export function addNodeRoutes(http: FastifyInstance, agent: RouteTarget): void {
   addKeyRoutes(http, agent.node)
   addCoordinateRoutes(http, agent.node)
   addRingRoutes(http, agent.node)
+  addDnsRoutes(http, agent.dns)
   addStoreRoutes(http, agent.node, agent.stores)
   addStoreRecoveryRoutes(http, agent.node, agent.stores)
   addAlertmanagerRoutes(http, agent.node)

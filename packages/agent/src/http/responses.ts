@@ -46,6 +46,8 @@ export interface InfoResponse extends Versioned {
   readonly rpc: RpcInfo | null
   /** The address of the separate health and metrics endpoint, or "off". */
   readonly monitor: string
+  /** The address of the DNS server, or "off". */
+  readonly dns: string
   readonly version: string
   readonly pid: number
   /** Milliseconds since the agent was started. */

@@ -1,4 +1,5 @@
 import type { HearsayNode } from 'hearsay'
+import type { DnsStats } from '../dns/dns-server.ts'
 import { VERSION } from '../version.ts'
 import { Beacons } from './beacons.ts'
 import { FAMILIES, MEMBERLIST_CLIENT, HISTOGRAMS } from './families.ts'
@@ -24,13 +25,15 @@ export interface MetricsText {
 export class AgentMetrics {
   readonly requests: RequestTimer = new RequestTimer()
   readonly #node: HearsayNode
+  readonly #dns: DnsStats
   readonly #compat: readonly CompatibleMetrics[]
   readonly #changes: StateChanges
   readonly #beacons: Beacons
   #registry: Promise<SnapshotRegistry> | undefined
 
-  constructor(node: HearsayNode, compat: readonly CompatibleMetrics[] = []) {
+  constructor(node: HearsayNode, dns: DnsStats, compat: readonly CompatibleMetrics[] = []) {
     this.#node = node
+    this.#dns = dns
     this.#compat = compat
     this.#changes = new StateChanges(node)
     this.#beacons = new Beacons(node)
@@ -67,6 +70,7 @@ export class AgentMetrics {
       partition: node.partition,
       keys: node.keys.ring.length,
       changes: this.#changes,
+      dns: this.#dns,
       requests: this.requests.all,
       propagation: this.#beacons.times.stats,
     }

@@ -41,6 +41,20 @@ export const FAMILIES: readonly MetricFamily[] = [
   counter('messages_received_total', 'Messages received, by type and transport.', ({ stats }) =>
     byType(stats.messagesReceived),
   ),
+  counter('dns_responses_total', 'DNS responses, by transport and response code.', ({ dns }) =>
+    Object.entries(dns.responses).flatMap(([transport, counts]) =>
+      Object.entries(counts).map(([code, count]): [Labels, number] => [{ transport, code }, count]),
+    ),
+  ),
+  counter('dns_truncated_total', 'DNS responses that were too small for all records.', ({ dns }) => [
+    [{}, dns.truncated],
+  ]),
+  counter('dns_rate_limited_total', 'DNS queries over UDP that exceeded the rate limit.', ({ dns }) => [
+    [{}, dns.rateLimited],
+  ]),
+  counter('dns_dropped_total', 'DNS packets and connections that were dropped, by reason.', ({ dns }) =>
+    Object.entries(dns.dropped).map(([reason, count]) => [{ reason }, count]),
+  ),
   unlabeled('counter', 'packets_sent_total', 'Packets sent over UDP and TCP.', ({ packetsSent }) => packetsSent),
   unlabeled('counter', 'packets_received_total', 'Packets received.', ({ packetsReceived }) => packetsReceived),
   unlabeled('counter', 'sent_bytes_total', 'Bytes sent, excluding network headers.', ({ bytesSent }) => bytesSent),

@@ -1,4 +1,5 @@
 import type { DurationStats, Member, NodeStats, Partition, StoreInfo } from 'hearsay'
+import type { DnsStats } from '../dns/dns-server.ts'
 import type { RequestTimes } from './request-times.ts'
 import type { StateChanges } from './state-changes.ts'
 
@@ -12,6 +13,7 @@ export interface MetricsSnapshot {
   /** The number of installed keys; 0 without encryption. */
   readonly keys: number
   readonly changes: StateChanges
+  readonly dns: DnsStats
   readonly requests: readonly RequestTimes[]
   /** The propagation delays of beacons. */
   readonly propagation: DurationStats

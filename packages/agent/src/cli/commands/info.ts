@@ -49,6 +49,7 @@ function infoRows(info: InfoResponse): string[][] {
     ['address', info.address],
     ['http', info.http],
     ['monitor', info.monitor],
+    ['dns', info.dns],
     ['rpc', describeRpc(info.rpc)],
     ['version', info.version],
     ['pid', String(info.pid)],

@@ -1,6 +1,7 @@
 import { HearsayError } from 'hearsay'
 import { DEFAULT_LEAVE_TIMEOUT_MS } from 'hearsay/internal'
 import { OptionError } from 'hearsay/internal/base'
+import { readDns } from '../../config/read-dns.ts'
 import {
   type AdjustableLogger,
   type Agent,
@@ -45,7 +46,7 @@ async function configure(
   try {
     const sources = { flags: flagsBySetting(collected), environment: process.env, file }
     const { config, settings, warnings } = await LiveConfig.load(sources)
-    const options = agentOptions(settings)
+    const options = { ...agentOptions(settings), dns: readDns(settings) } // unlike in createAgent(), on by default
     const logger = openLog(logOptions(settings))
     for (const warning of warnings) logger.warn({}, warning)
     if (collected['key'] !== undefined) hideKeyFlag(logger)

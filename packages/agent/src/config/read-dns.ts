@@ -1,0 +1,28 @@
+import { DEFAULT_DNS_ADDRESS, DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
+import type { DnsOptions } from '../dns/dns-options.ts'
+import { parseDuration } from '../duration.ts'
+import { ConfigError } from './config-error.ts'
+import { settingValue } from './load-config.ts'
+import type { SettingsMap } from './values.ts'
+
+/** Reads the DNS settings. DNS is on by default only beside the default HTTP port, so that agents can share a host. */
+export function readDns(settings: SettingsMap): DnsOptions {
+  const hasDefaultHttp = (settingValue(settings, 'http') ?? DEFAULT_HTTP_ADDRESS) === DEFAULT_HTTP_ADDRESS
+  const address = settingValue<string>(settings, 'dns') ?? (hasDefaultHttp ? DEFAULT_DNS_ADDRESS : 'off')
+  const seconds = (key: string, text = settingValue<string>(settings, key)): number | undefined => {
+    const value = text === undefined ? undefined : parseDuration(text, 's')
+    if (text === undefined || Number.isInteger(value)) return value
+    throw new ConfigError(settings.get(key)?.origin ?? key, `"${text}" must be a whole number of seconds, such as 5s`)
+  }
+  const ttls = Object.entries(settingValue<Record<string, string>>(settings, 'dnsServiceTtl') ?? {})
+  const rateLimit = settingValue<string>(settings, 'dnsRateLimit')
+  return {
+    address: address === 'off' ? false : address,
+    domain: settingValue(settings, 'dnsDomain'),
+    serviceTtlSeconds: Object.fromEntries(ttls.map(([name, text]) => [name, seconds('dnsServiceTtl', text) as number])),
+    nodeTtlSeconds: seconds('dnsNodeTtl'),
+    negativeTtlSeconds: seconds('dnsNegativeTtl'),
+    onlyPassing: settingValue(settings, 'dnsOnlyPassing'),
+    rateLimit: rateLimit === undefined ? undefined : Number(rateLimit),
+  }
+}

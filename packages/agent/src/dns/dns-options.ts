@@ -1,0 +1,79 @@
+import { HearsayError } from 'hearsay'
+import { checkOptionTypes } from 'hearsay/internal'
+import { DEFAULT_DNS_ADDRESS } from '../default-address.ts'
+import { checkListenAddress } from '../listen-address.ts'
+import { isHostName } from './records.ts'
+
+/** Options for the agent's DNS server. */
+export interface DnsOptions {
+  /**
+   * The `host:port` to listen on, for UDP and TCP, or `false` for none. Port 0 picks a free port. Queries are not
+   * authenticated. Default: `'127.0.0.1:8600'`.
+   */
+  readonly address?: string | false | undefined
+  /** The domain of all names, at most 128 characters. Default: `'consul'`. */
+  readonly domain?: string | undefined
+  /**
+   * How long clients may cache a service's records, by service name. A name that ends with `*` is a prefix, and the
+   * longest match wins. Default: `{ '*': 0 }`.
+   */
+  readonly serviceTtlSeconds?: Readonly<Record<string, number>> | undefined
+  /** How long clients may cache a node's records. Default: 0. */
+  readonly nodeTtlSeconds?: number | undefined
+  /** How long clients may cache the answer that there is no such name or record. Default: 0. */
+  readonly negativeTtlSeconds?: number | undefined
+  /** Leaves out instances with a warning, besides the critical ones. Default: `false`. */
+  readonly onlyPassing?: boolean | undefined
+  /**
+   * The UDP queries per second that are answered for each /24 or /56 network, except loopback. Further queries are told
+   * to retry over TCP. Default: 1000.
+   */
+  readonly rateLimit?: number | undefined
+}
+
+/** {@link DnsOptions} with their defaults. */
+export type DnsSettings = { readonly [Key in keyof DnsOptions]-?: Exclude<DnsOptions[Key], undefined> }
+
+/** Leaves room for an IPv6 address and a datacenter in a name. */
+const MAX_DOMAIN_LENGTH = 128
+const MAX_INTEGER = 0x7fffffff
+
+/** Validates the agent's `dns` option. @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_BAD_ADDRESS`. */
+export function dnsSettings(dns: string | false | DnsOptions = false): DnsSettings {
+  if (dns !== false) checkOptionTypes({ dns }, { dns: ['string', 'object'] })
+  const options = typeof dns === 'object' ? dns : { address: dns }
+  checkOptionTypes<DnsOptions>(options, {
+    address: options.address === false ? ['boolean'] : ['string'],
+    domain: ['string'],
+    serviceTtlSeconds: ['object'],
+    nodeTtlSeconds: ['number'],
+    negativeTtlSeconds: ['number'],
+    onlyPassing: ['boolean'],
+    rateLimit: ['number'],
+  })
+  const { address = DEFAULT_DNS_ADDRESS, serviceTtlSeconds = {}, onlyPassing = false } = options
+  const { nodeTtlSeconds = 0, negativeTtlSeconds = 0, rateLimit = 1000 } = options
+  const domain = (options.domain ?? 'consul').toLowerCase().replace(/\.$/, '')
+  if (address !== false) checkListenAddress('dns', address, true)
+  if (!isHostName(domain) || domain.length > MAX_DOMAIN_LENGTH)
+    throw badOption('domain', domain, `a domain name of at most ${MAX_DOMAIN_LENGTH} characters, such as "consul"`)
+  const numbers = { nodeTtlSeconds, negativeTtlSeconds, rateLimit }
+  const ttls = Object.entries(serviceTtlSeconds).map(([name, ttl]) => [`serviceTtlSeconds.${name}`, ttl] as const)
+  for (const [name, value] of [...Object.entries(numbers), ...ttls]) {
+    if (!Number.isInteger(value) || value < 0 || value > MAX_INTEGER)
+      throw badOption(name, value, `a whole number from 0 to ${MAX_INTEGER}`)
+  }
+  return { address, domain, serviceTtlSeconds, onlyPassing, ...numbers }
+}
+
+/** Returns the TTL of a service's records. */
+export function serviceTtl({ serviceTtlSeconds }: DnsSettings, service: string): number {
+  const ttls = new Map(Object.entries(serviceTtlSeconds).map(([name, ttl]) => [name.toLowerCase(), ttl]))
+  let ttl = ttls.get(service)
+  for (let length = service.length; length >= 0; length--) ttl ??= ttls.get(`${service.slice(0, length)}*`)
+  return ttl ?? 0
+}
+
+function badOption(name: string, value: unknown, expected: string): HearsayError {
+  return new HearsayError('ERR_BAD_OPTION', `dns.${name} is ${JSON.stringify(value)}, but must be ${expected}`)
+}

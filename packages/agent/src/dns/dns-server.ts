@@ -1,0 +1,168 @@
+import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
+import type { Logger } from 'hearsay'
+import { errorMessage, formatHostPort, isLoopback, parseIp } from 'hearsay/internal/base'
+import { checkListenAddress, listenError } from '../listen-address.ts'
+import type { DnsSettings } from './dns-options.ts'
+import { type Answer, decodeQuery, type DnsStatus, encodeResponse, MAX_MESSAGE_BYTES, type Query } from './message.ts'
+import { TYPE } from './records.ts'
+import { Resolver, type ResolverSources } from './resolver.ts'
+import { serveConnection } from './tcp-session.ts'
+import { PUBLIC_UDP_BYTES, UdpLimits } from './udp-limits.ts'
+
+/** The counters of a {@link DnsServer}. */
+export interface DnsStats {
+  readonly responses: Record<'udp' | 'tcp', Partial<Record<DnsStatus, number>>>
+  /** Responses from which records were left out for lack of space. */
+  truncated: number
+  /** UDP queries that were told to retry over TCP because of the rate limit. */
+  rateLimited: number
+  /** Packets that were not queries, responses that could not be sent, and connections that made room for others. */
+  readonly dropped: Record<'not_a_query' | 'send_failed' | 'too_many_connections', number>
+}
+
+const MAX_CONNECTIONS = 1024
+const MIN_UDP_BYTES = 512
+const BIND_ATTEMPTS = 10
+/** Never fits, so the response has the TC flag. */
+const RETRY_OVER_TCP: Answer = {
+  status: 'NOERROR',
+  answers: [{ name: undefined, type: 'TXT', ttl: 0, text: '', data: new Uint8Array(0) }],
+}
+
+/** Serves the catalog over DNS, on one UDP and TCP port. */
+export class DnsServer {
+  readonly resolver: Resolver
+  readonly stats: DnsStats = {
+    responses: { udp: {}, tcp: {} },
+    truncated: 0,
+    rateLimited: 0,
+    dropped: { not_a_query: 0, send_failed: 0, too_many_connections: 0 },
+  }
+  readonly #settings: DnsSettings
+  readonly #logger: Logger | undefined
+  readonly #limits: UdpLimits
+  /** Least recently used first. */
+  readonly #connections = new Set<Socket>()
+  #listeners: { readonly udp: UdpSocket; readonly tcp: Server } | undefined
+  #address: string | undefined
+
+  constructor(sources: ResolverSources, settings: DnsSettings, logger?: Logger) {
+    this.resolver = new Resolver(sources, settings)
+    this.#settings = settings
+    this.#logger = logger
+    this.#limits = new UdpLimits(settings.rateLimit)
+  }
+
+  /** The bound `host:port`, or undefined if the server does not listen. */
+  get address(): string | undefined {
+    return this.#address
+  }
+
+  /** Does nothing if the settings have no address. @throws HearsayError ERR_BAD_ADDRESS or ERR_PORT_IN_USE */
+  async listen(): Promise<void> {
+    const { address } = this.#settings
+    if (address === false) return
+    const { host, port } = checkListenAddress('dns', address, true)
+    const ip = host === 'localhost' ? '127.0.0.1' : host
+    for (let attempt = 1; this.#address === undefined; attempt++) {
+      await this.#bind(ip, port).catch(async (error: unknown) => {
+        await this.close()
+        // A port that was free for TCP may be taken for UDP.
+        if (port !== 0 || attempt === BIND_ATTEMPTS) throw listenError('dns', address, error)
+      })
+    }
+    if (!isLoopback(parseIp(ip) as Uint8Array))
+      this.#logger?.warn(
+        { address },
+        'DNS has no authentication: anyone who can reach it can look up nodes and services',
+      )
+  }
+
+  async close(): Promise<void> {
+    const { udp, tcp } = this.#listeners ?? {}
+    this.#listeners = undefined
+    for (const socket of this.#connections) socket.destroy()
+    await Promise.all([udp && once(udp.close(), 'close'), tcp?.listening && once(tcp.close(), 'close')])
+  }
+
+  async #bind(host: string, port: number): Promise<void> {
+    const family = host.includes(':') ? 6 : 4
+    // The default lookup takes a turn of the event loop for each response, even for a numeric address.
+    const udp = createSocket({ type: `udp${family}`, lookup: (ip, _options, done) => done(null, ip, family) })
+    const tcp = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.#accept(socket))
+    this.#listeners = { udp, tcp }
+    await once(tcp.listen({ host, port, exclusive: true }), 'listening')
+    const bound = tcp.address() as AddressInfo
+    const listening = once(udp, 'listening')
+    udp.on('message', (packet, source) => this.#onDatagram(udp, packet, source))
+    udp.bind({ address: host, port: bound.port, exclusive: true })
+    await listening
+    const warn = (error: Error): void => this.#logger?.warn({ reason: error.message }, 'DNS socket error')
+    udp.on('error', warn)
+    tcp.on('error', warn)
+    this.#address = formatHostPort(bound.address, bound.port)
+  }
+
+  #onDatagram(udp: UdpSocket, packet: Buffer, { address, port }: RemoteInfo): void {
+    const response = this.#respond(packet, address)
+    const send = (bytes: Buffer): void => {
+      try {
+        udp.send(bytes, port, address)
+      } catch {
+        this.stats.dropped.send_failed++ // the source port is 0, or the server has closed
+      }
+    }
+    if (response instanceof Promise) void response.then(send)
+    else if (response !== undefined) send(response)
+  }
+
+  /** Closes the least recently used connection if there are too many, so that idle clients cannot lock others out. */
+  #accept(socket: Socket): void {
+    const [oldest] = this.#connections
+    if (oldest !== undefined && this.#connections.size >= MAX_CONNECTIONS) {
+      this.#connections.delete(oldest.destroy())
+      this.stats.dropped.too_many_connections++
+    }
+    this.#connections.add(socket)
+    socket.once('close', () => this.#connections.delete(socket))
+    void serveConnection(socket, (message) => {
+      if (this.#connections.delete(socket)) this.#connections.add(socket)
+      return this.#respond(message, undefined)
+    })
+  }
+
+  #respond(packet: Buffer, udpSource: string | undefined): Buffer | Promise<Buffer> | undefined {
+    const query = decodeQuery(packet)
+    if (query === undefined) return void this.stats.dropped.not_a_query++
+    const udpBytes = udpSource === undefined ? undefined : this.#limits.admit(udpSource)
+    if (udpBytes === 0) this.stats.rateLimited++
+    if (query.error !== undefined) return this.#encode(query, { status: query.error }, udpBytes)
+    if (udpBytes === 0 || (udpBytes !== undefined && query.type === TYPE.ANY))
+      return this.#encode(query, RETRY_OVER_TCP, 0)
+    try {
+      const answer = this.resolver.resolve(query.name, query.type)
+      if (answer instanceof Promise) return answer.then((resolved) => this.#encode(query, resolved, udpBytes))
+      return this.#encode(query, answer, udpBytes)
+    } catch (error) {
+      this.#logger?.error({ name: query.name, reason: errorMessage(error) }, 'could not answer a DNS query')
+      return this.#encode(query, { status: 'SERVFAIL' }, udpBytes)
+    }
+  }
+
+  /** @param udpBytes - The largest response that the source may get over UDP. Undefined for TCP. */
+  #encode(query: Query, answer: Answer, udpBytes: number | undefined): Buffer {
+    const isUdp = udpBytes !== undefined
+    const maxBytes = isUdp ? Math.min(udpBytes, Math.max(query.ednsBytes ?? 0, MIN_UDP_BYTES)) : MAX_MESSAGE_BYTES
+    const { packet, isComplete } = encodeResponse(query, answer, {
+      maxBytes,
+      ednsBytes: udpBytes || PUBLIC_UDP_BYTES,
+      isUdp,
+    })
+    const counts = this.stats.responses[isUdp ? 'udp' : 'tcp']
+    counts[answer.status] = (counts[answer.status] ?? 0) + 1
+    if (!isComplete && maxBytes > 0) this.stats.truncated++
+    return packet
+  }
+}

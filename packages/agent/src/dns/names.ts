@@ -1,0 +1,63 @@
+import { parseIp } from 'hearsay/internal/base'
+
+/** The instances of a service, optionally only those with a tag. */
+export interface ServiceName {
+  readonly kind: 'service'
+  readonly service: string
+  readonly tag: string | undefined
+  readonly datacenter: string | undefined
+}
+
+/** What a domain name stands for. */
+export type ParsedName =
+  | ServiceName
+  | { readonly kind: 'node'; readonly node: string; readonly datacenter: string | undefined }
+  /** An address in hexadecimal, or one whose name is looked up. */
+  | { readonly kind: 'address' | 'reverse'; readonly ip: Uint8Array }
+  /** A single label below the domain, which may be a datacenter. */
+  | { readonly kind: 'label'; readonly label: string }
+  /** The domain itself; a name that only has names below it; an invalid name in the domain; any other name. */
+  | { readonly kind: 'apex' | 'parent' | 'invalid' | 'foreign' }
+
+/** The labels that say what the labels before them mean. hearsay answers only the first three kinds. */
+const KINDS: ReadonlySet<unknown> = new Set(['service', 'node', 'addr', 'query', 'connect', 'virtual', 'ingress'])
+
+/** Parses one of Consul's names. Both arguments are in lowercase, without the final dot. */
+export function parseName(name: string, domain: string): ParsedName {
+  if (name === domain) return { kind: 'apex' }
+  if (!name.endsWith(domain) || name[name.length - domain.length - 1] !== '.') return parseReverseName(name)
+  const labels = name.slice(0, -domain.length - 1).split('.')
+  const last = labels.at(-1) as string
+  const hasDatacenter = !KINDS.has(last) && (!last.startsWith('_') || KINDS.has(labels.at(-2)))
+  const datacenter = hasDatacenter ? labels.pop() : undefined
+  if (labels.length === 0) return { kind: 'label', label: last }
+  const kind = KINDS.has(labels.at(-1)) ? labels.pop() : undefined
+  if (kind === undefined) return parseUnderscoredName(labels, datacenter) ?? { kind: 'invalid' }
+  if (labels.length === 0) return { kind: 'parent' }
+  if (kind === 'node') return { kind, node: labels.join('.'), datacenter }
+  if (kind === 'addr') return parseHexAddress(labels.join('.'))
+  if (kind !== 'service') return { kind: 'invalid' }
+  const tag = labels.length > 1 ? labels.slice(0, -1).join('.') : undefined
+  return parseUnderscoredName(labels, datacenter) ?? { kind, service: labels.at(-1) as string, tag, datacenter }
+}
+
+/** Parses `_SERVICE._TAG` (RFC 2782), in which the tag `tcp` selects all instances. */
+function parseUnderscoredName(labels: readonly string[], datacenter: string | undefined): ParsedName | undefined {
+  if (labels.length > 2 || !labels.every((label) => label.startsWith('_'))) return undefined
+  const [service = '', tag] = labels.map((label) => label.slice(1))
+  if (tag === undefined) return { kind: 'parent' }
+  return { kind: 'service', service, tag: tag === 'tcp' ? undefined : tag, datacenter }
+}
+
+function parseHexAddress(hex: string): ParsedName {
+  return /^(?:[\da-f]{8}|[\da-f]{32})$/.test(hex)
+    ? { kind: 'address', ip: Buffer.from(hex, 'hex') }
+    : { kind: 'invalid' }
+}
+
+function parseReverseName(name: string): ParsedName {
+  const [, digits = '', zone] = /^(.*)\.(in-addr|ip6)\.arpa$/.exec(name) ?? []
+  const parts = digits.split('.').reverse()
+  const ip = parseIp(zone === 'ip6' ? parts.join('').replaceAll(/.{4}(?!$)/g, '$&:') : parts.join('.'))
+  return ip === undefined ? { kind: 'foreign' } : { kind: 'reverse', ip }
+}

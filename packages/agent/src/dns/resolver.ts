@@ -1,0 +1,244 @@
+import { errorMessage, formatIp, parseIp, Rng, shuffle } from 'hearsay/internal/base'
+import type { Catalog, CatalogNode, ServiceInstance } from 'hearsay/plugins'
+import type { DnsSettings } from './dns-options.ts'
+import type { Answer } from './message.ts'
+import { type ParsedName, parseName, type ServiceName } from './names.ts'
+import { addressRecord, type DnsRecord, isHostName, metaRecords, nameRecord, soaRecord, TYPE } from './records.ts'
+import type { RemoteLookup, RemoteResult } from './remote-lookup.ts'
+import { hostRecord, nodeHost, nodeName, type Selection, selectRecords } from './selection.ts'
+
+/** An answer, and for a service the instances that it leaves out. */
+export interface Resolution extends Answer {
+  readonly omitted?: Selection['omitted']
+}
+
+/** What a {@link Resolver} answers from. */
+export interface ResolverSources {
+  readonly catalog: Pick<Catalog, 'isReady' | 'view'>
+  /** The name of this node, which is the zone's name server. */
+  readonly nodeName: string
+  readonly remote?: RemoteLookup | undefined
+}
+
+type CatalogName = Extract<ParsedName, { kind: 'service' | 'node' }>
+
+/** Shorter than the 5 seconds after which a stub resolver retries. */
+const REMOTE_TIMEOUT_MS = 2000
+const MAX_REMOTE_LOOKUPS = 1024
+const MAX_ALIASES = 3
+/** The types for which a service can have records. */
+const SERVICE_TYPES: ReadonlySet<number> = new Set([TYPE.A, TYPE.AAAA, TYPE.SRV, TYPE.CNAME, TYPE.ANY])
+const NOT_READY: Answer = { status: 'SERVFAIL', reason: 'this agent has not received the catalog from its peers yet' }
+const NO_DATA = 'the name has no record of this type'
+
+/** Answers questions about Consul's names from the catalog. It returns a promise only if it asks another datacenter. */
+export class Resolver {
+  readonly #sources: ResolverSources
+  readonly #settings: DnsSettings
+  /** By the instances of a service, then by type and tag. Only tags that exist are cached, which bounds the size. */
+  readonly #selections = new WeakMap<readonly ServiceInstance[], Map<string, Selection>>()
+  readonly #nodeIndexes = new WeakMap<readonly CatalogNode[], Map<string, CatalogNode | undefined>>()
+  readonly #rng = new Rng(Math.random() * Number.MAX_SAFE_INTEGER)
+  #remoteLookups = 0
+
+  constructor(sources: ResolverSources, settings: DnsSettings) {
+    this.#sources = sources
+    this.#settings = settings
+  }
+
+  /** @param name - In lowercase, without the final dot. */
+  resolve(name: string, type: number): Resolution | Promise<Resolution> {
+    if (type === TYPE.AXFR || type === TYPE.IXFR)
+      return { status: 'NOTIMP', reason: 'zone transfers are not supported' }
+    const { domain, nodeTtlSeconds } = this.#settings
+    const { catalog, remote } = this.#sources
+    const parsed = parseName(name, domain)
+    switch (parsed.kind) {
+      case 'service':
+      case 'node':
+        return this.#resolveInCatalog(parsed, type)
+      case 'address': {
+        const record = addressRecord(undefined, nodeTtlSeconds, parsed.ip)
+        return this.#positive(type === TYPE.ANY || type === TYPE[record.type] ? [record] : [])
+      }
+      case 'reverse':
+        return catalog.isReady ? this.#resolveAddress(formatIp(parsed.ip), type) : NOT_READY
+      case 'apex':
+        return this.#resolveApex(type)
+      case 'foreign':
+        return {
+          status: 'REFUSED',
+          reason: `the name does not end in .${domain}, and hearsay does not forward queries`,
+        }
+      default: {
+        // NXDOMAIN would tell a resolver that nothing exists below the name either (RFC 8020).
+        const isDatacenter =
+          parsed.kind === 'label' && (parsed.label === catalog.view.datacenter || remote !== undefined)
+        if (parsed.kind === 'parent' || isDatacenter) return this.#negative('NOERROR', NO_DATA)
+        return this.#negative('NXDOMAIN', `expected [TAG.]NAME.service.${domain} or NAME.node.${domain}`)
+      }
+    }
+  }
+
+  #resolveInCatalog(name: CatalogName, type: number): Resolution | Promise<Resolution> {
+    const { catalog } = this.#sources
+    const { datacenter } = name
+    if (datacenter !== undefined && datacenter !== catalog.view.datacenter)
+      return (
+        this.#resolveRemotely(name, type) ?? { status: 'SERVFAIL', reason: `no path to datacenter "${datacenter}"` }
+      )
+    if (!catalog.isReady) return NOT_READY
+    const local = this.#resolveLocally(name, type, MAX_ALIASES)
+    const failsOver = local.status === 'NXDOMAIN' && name.kind === 'service' && datacenter === undefined
+    const failover = failsOver ? this.#resolveRemotely(name, type) : undefined
+    const omitted = (remote: Resolution): Selection['omitted'] =>
+      new Map([...(local.omitted ?? []), ...(remote.omitted ?? [])])
+    return failover?.then((remote) => ({ ...remote, omitted: omitted(remote) })) ?? local
+  }
+
+  /** Appends the records of a CNAME's target if that is a local name too, because stub resolvers do not ask again. */
+  #resolveLocally(name: CatalogName, type: number, aliasesLeft: number): Resolution {
+    const { view } = this.#sources.catalog
+    const resolution =
+      name.kind === 'service'
+        ? this.#resolveService(view.instances(name.service), name, type)
+        : this.#resolveNode(view.nodes(), name.node, type)
+    const alias = resolution.answers?.[0]
+    if (alias?.type !== 'CNAME' || type === TYPE.CNAME || aliasesLeft === 0) return resolution
+    const target = parseName((alias.target as string).toLowerCase(), this.#settings.domain)
+    if (!('datacenter' in target) || (target.datacenter ?? view.datacenter) !== view.datacenter) return resolution
+    const { answers = [] } = this.#resolveLocally(target, type, aliasesLeft - 1)
+    return {
+      ...resolution,
+      answers: [alias, ...answers.map((record) => ({ ...record, name: record.name ?? alias.target }))],
+    }
+  }
+
+  #resolveRemotely(name: CatalogName, type: number): Promise<Resolution> | undefined {
+    const { remote } = this.#sources
+    if (remote === undefined) return undefined
+    if (this.#remoteLookups >= MAX_REMOTE_LOOKUPS)
+      return Promise.resolve({ status: 'SERVFAIL', reason: 'too many queries are waiting for other datacenters' })
+    const subject =
+      name.kind === 'node'
+        ? { node: name.node, tags: [] }
+        : { service: name.service, tags: name.tag === undefined ? [] : [name.tag] }
+    const deadline = new AbortController()
+    const passing = this.#settings.onlyPassing || undefined
+    const lookup = remote({ ...subject, datacenter: name.datacenter, passing }, deadline.signal)
+    if (lookup === undefined) return undefined
+    this.#remoteLookups++
+    const timer = setTimeout(() => deadline.abort(), REMOTE_TIMEOUT_MS).unref()
+    return new Promise<RemoteResult>((resolve, reject) => {
+      deadline.signal.addEventListener('abort', () => reject(new Error(`no response in ${REMOTE_TIMEOUT_MS} ms`)))
+      lookup.then(resolve, reject)
+    })
+      .then(({ instances = [], nodes = [] }) =>
+        name.kind === 'service'
+          ? this.#resolveService(instances, name, type)
+          : this.#resolveNode(nodes, name.node, type),
+      )
+      .catch((error: unknown): Answer => ({ status: 'SERVFAIL', reason: `remote lookup: ${errorMessage(error)}` }))
+      .finally(() => {
+        this.#remoteLookups--
+        clearTimeout(timer)
+      })
+  }
+
+  #resolveService(instances: readonly ServiceInstance[], name: ServiceName, type: number): Resolution {
+    const { exists, records, omitted } = this.#select(instances, name, SERVICE_TYPES.has(type) ? type : 0)
+    if (records.length === 0) {
+      const suffix = `.${name.tag}`
+      const isParent = instances.some(({ tags }) => tags.some((tag) => tag.toLowerCase().endsWith(suffix)))
+      if (exists || (name.tag !== undefined && isParent)) return { ...this.#negative('NOERROR', NO_DATA), omitted }
+      const reason = instances.length === 0 ? `no service is named "${name.service}"` : 'all instances are left out'
+      return { ...this.#negative('NXDOMAIN', reason), omitted }
+    }
+    const shuffled = records.slice()
+    shuffle(shuffled, () => this.#rng.next())
+    if (shuffled[0]?.answer.type === 'CNAME') shuffled.length = 1 // a name can have only one
+    const additional: DnsRecord[] = []
+    for (const { address } of shuffled) if (address !== undefined) additional.push(address)
+    for (const { meta } of shuffled) if (meta !== undefined) for (const record of meta) additional.push(record)
+    return { status: 'NOERROR', answers: shuffled.map(({ answer }) => answer), additional, omitted }
+  }
+
+  #select(instances: readonly ServiceInstance[], name: ServiceName, type: number): Selection {
+    const key = name.tag === undefined ? String(type) : `${type} ${name.tag}`
+    let cache = this.#selections.get(instances)
+    const cached = cache?.get(key)
+    if (cached !== undefined) return cached
+    const selection = selectRecords(instances, name, type, this.#settings)
+    if (cache === undefined) this.#selections.set(instances, (cache = new Map()))
+    if (selection.exists) cache.set(key, selection)
+    return selection
+  }
+
+  #resolveNode(nodes: readonly CatalogNode[], name: string, type: number): Answer {
+    let index = this.#nodeIndexes.get(nodes)
+    if (index === undefined) this.#nodeIndexes.set(nodes, (index = indexNodes(nodes)))
+    if (!index.has(name)) return this.#negative('NXDOMAIN', `no node is named "${name}"`)
+    const node = index.get(name)
+    if (node === undefined) return this.#negative('NOERROR', NO_DATA)
+    const ttl = this.#settings.nodeTtlSeconds
+    const address = hostRecord(nodeHost(node, type), type, ttl)
+    const addresses = address === undefined ? [] : [address]
+    const meta = metaRecords(undefined, ttl, node.meta)
+    return type === TYPE.TXT || type === TYPE.ANY
+      ? this.#positive([...addresses, ...meta])
+      : this.#positive(addresses, meta)
+  }
+
+  /** Finds the node with an IP address, or else a service that has it as its own address. */
+  #resolveAddress(ip: string, type: number): Answer {
+    const { view } = this.#sources.catalog
+    const { domain, nodeTtlSeconds } = this.#settings
+    const hasIp = ({ address }: { readonly address: string }): boolean =>
+      address === ip || (address.includes(':') && formatIp(parseIp(address) ?? new Uint8Array(4)) === ip)
+    const node = view.nodes().find(hasIp)
+    const service =
+      node === undefined ? [...view.services().keys()].find((name) => view.instances(name).some(hasIp)) : undefined
+    const target =
+      node === undefined ? service && `${service}.service.${view.datacenter}.${domain}` : nodeName(node, domain)
+    if (target === undefined || !isHostName(target))
+      return { status: 'REFUSED', reason: `no node or service with a valid domain name has the address ${ip}` }
+    if (type !== TYPE.PTR && type !== TYPE.ANY) return { status: 'NOERROR', reason: NO_DATA }
+    return { status: 'NOERROR', answers: [nameRecord('PTR', undefined, nodeTtlSeconds, target)] }
+  }
+
+  #resolveApex(type: number): Answer {
+    const { domain, nodeTtlSeconds } = this.#settings
+    const self = this.#sources.catalog.view.node(this.#sources.nodeName)
+    const server = self && nodeName(self, domain)
+    const ip = parseIp(self?.address ?? '')
+    const servers = [nameRecord('NS', undefined, nodeTtlSeconds, server ?? `ns.${domain}`)]
+    const additional = server === undefined || ip === undefined ? [] : [addressRecord(server, nodeTtlSeconds, ip)]
+    if (type === TYPE.NS) return this.#positive(servers, additional)
+    if (type !== TYPE.SOA && type !== TYPE.ANY) return this.#negative('NOERROR', NO_DATA)
+    return { status: 'NOERROR', answers: [this.#soa()], authority: servers, additional }
+  }
+
+  #positive(answers: readonly DnsRecord[], additional: readonly DnsRecord[] = []): Answer {
+    return answers.length === 0 ? this.#negative('NOERROR', NO_DATA) : { status: 'NOERROR', answers, additional }
+  }
+
+  #negative(status: 'NOERROR' | 'NXDOMAIN', reason: string): Answer {
+    return { status, authority: [this.#soa()], reason }
+  }
+
+  #soa(): DnsRecord {
+    return soaRecord(this.#settings.domain, this.#settings.negativeTtlSeconds, Math.floor(Date.now() / 1000))
+  }
+}
+
+/** Maps lowercase names to nodes, and the parents of dotted names, such as `com` for `a.example.com`, to undefined. */
+function indexNodes(nodes: readonly CatalogNode[]): Map<string, CatalogNode | undefined> {
+  const index = new Map<string, CatalogNode | undefined>()
+  for (const node of nodes) {
+    const name = node.name.toLowerCase()
+    index.set(name, node)
+    for (let dot = name.indexOf('.'); dot >= 0; dot = name.indexOf('.', dot + 1))
+      index.set(name.slice(dot + 1), index.get(name.slice(dot + 1)))
+  }
+  return index
+}

@@ -1,0 +1,44 @@
+import { once } from 'node:events'
+import type { Socket } from 'node:net'
+import { setImmediate } from 'node:timers/promises'
+
+/** Returns the response to a message, or undefined if it is not a query. */
+export type Responder = (message: Buffer) => Buffer | Promise<Buffer> | undefined
+
+/** The time in which a client must complete its next query, and read enough of the responses (RFC 7766). */
+const IDLE_TIMEOUT_MS = 10_000
+
+/**
+ * Answers the queries on a TCP connection until it ends. Queries may be pipelined, and one that waits for another
+ * datacenter does not delay the others. Nothing more is read from a client that does not read its responses.
+ */
+export async function serveConnection(socket: Socket, respond: Responder): Promise<void> {
+  const idle = setTimeout(() => socket.destroy(), IDLE_TIMEOUT_MS)
+  socket.on('error', () => {}).once('close', () => clearTimeout(idle))
+  const send = (response: Buffer): void =>
+    void socket.write(Buffer.concat([Uint8Array.of(response.length >> 8, response.length), response]))
+  const waiting = new Set<Promise<unknown>>()
+  let pending: Buffer = Buffer.alloc(0)
+  try {
+    for await (const chunk of socket.iterator({ destroyOnReturn: false })) {
+      pending = Buffer.concat([pending, chunk as Buffer])
+      while (!socket.destroyed && pending.length >= 2 && pending.length >= 2 + pending.readUInt16BE(0)) {
+        const end = 2 + pending.readUInt16BE(0)
+        const response = respond(pending.subarray(2, end))
+        if (response === undefined) return void socket.destroy()
+        pending = pending.subarray(end)
+        idle.refresh()
+        if (response instanceof Promise) {
+          const sent: Promise<unknown> = response.then(send).finally(() => waiting.delete(sent))
+          waiting.add(sent)
+        } else send(response)
+        if (socket.writableNeedDrain) await once(socket, 'drain')
+        await setImmediate() // a burst of queries must not delay gossip
+      }
+    }
+    await Promise.all(waiting)
+    socket.end()
+  } catch {
+    socket.destroy() // the client reset the connection, or it timed out
+  }
+}
