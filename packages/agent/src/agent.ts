@@ -9,6 +9,7 @@ import {
   type ReplicatedStore,
 } from 'hearsay'
 import { checkDelay, checkOptionTypes, DEFAULT_LEAVE_TIMEOUT_MS } from 'hearsay/internal'
+import type { StrongStore } from 'hearsay/plugins'
 import { checkAccess } from './access/agent-access.ts'
 import { AgentServers } from './agent-servers.ts'
 import { AgentStores, createDataDir } from './agent-stores.ts'
@@ -31,6 +32,7 @@ import type { OpenTelemetryMeter } from './metrics/open-telemetry.ts'
 import { type AgentNode, type AgentOptions, toNodeOptions, type ReloadResult } from './options.ts'
 import { Readiness } from './readiness.ts'
 import { RecentWarnings } from './recent-warnings.ts'
+import { strongStorePlugins } from './strong/options.ts'
 import { VERSION } from './version.ts'
 
 export type { AgentNode, AgentOptions, ReloadResult }
@@ -45,6 +47,8 @@ export type { AgentNode, AgentOptions, ReloadResult }
 export class Agent implements AsyncDisposable {
   /** The underlying node, for using the library API in the same process. */
   readonly node: AgentNode
+  /** The store that the `strongStore` option names, if any. It is closed with the agent. */
+  readonly strongStore: StrongStore | undefined
   /** Resolves when the agent has stopped, for any reason. */
   readonly closed: Promise<void>
   readonly #options: AgentOptions
@@ -66,6 +70,7 @@ export class Agent implements AsyncDisposable {
   constructor(options: AgentOptions, node: AgentNode, log: RecentLog) {
     this.#options = options
     this.node = node
+    this.strongStore = (node as { readonly strongStore?: StrongStore }).strongStore
     this.#log = log
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve
@@ -353,10 +358,11 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   void new Acl(options.acl) // validates the rules before a port is bound
   dnsSettings(options.dns)
   checkLeaveTimeout(options)
+  const plugins = [...strongStorePlugins(options.strongStore, dataDir), ...(options.plugins ?? [])]
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
   const log = new RecentLog(logger)
-  const node = await createNode({ ...toNodeOptions(options), snapshot, logger: log })
+  const node = await createNode({ ...toNodeOptions(options), plugins, snapshot, logger: log })
   const agent = new Agent(options, node, log)
   try {
     await agent.start()

@@ -80,6 +80,7 @@ export type {
 export type { CompatibleMetrics } from './metrics/agent-metrics.ts'
 export type { OpenTelemetryMeter } from './metrics/open-telemetry.ts'
 export type { RecentWarning } from './recent-warnings.ts'
+export type { StrongStoreOptions } from './strong/options.ts'
 export { VERSION } from './version.ts'
 export { type LogOptions, openLog } from './log/agent-log.ts'
 export { type AdjustableLogger, LOG_LEVELS, type LogLevel } from './log/log-level.ts'

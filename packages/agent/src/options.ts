@@ -5,6 +5,7 @@ import type { AclOptions } from './consul/acl.ts'
 import type { DnsOptions } from './dns/dns-options.ts'
 import type { HandlerOptions } from './handlers/handler-options.ts'
 import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
+import type { StrongStoreOptions } from './strong/options.ts'
 
 type AgentPlugins = readonly [ReturnType<typeof catalog>]
 
@@ -71,6 +72,8 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
   readonly dataDir?: string | undefined
   /** Stores to open at startup, by name. Other stores are opened on first use. */
   readonly stores?: Readonly<Record<string, AgentStoreOptions>> | undefined
+  /** The store for compare-and-swap, locks, transactions and consistent reads. Default: none, so these are refused. */
+  readonly strongStore?: StrongStoreOptions | undefined
   /** How long a leave waits for peers to confirm the agent's data, in milliseconds. Default: 10,000. */
   readonly leaveTimeoutMs?: number | undefined
   /** Programs to run on membership events, user events and queries. */
@@ -99,6 +102,7 @@ export function toNodeOptions(options: AgentOptions): NodeOptions<AgentPlugins> 
     metricsCompat: _metricsCompat,
     dataDir: _dataDir,
     stores: _stores,
+    strongStore: _strongStore,
     leaveTimeoutMs: _leaveTimeoutMs,
     handlers: _handlers,
     reload: _reload,

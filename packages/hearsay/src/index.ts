@@ -25,6 +25,7 @@ export {
   type Schedule,
 } from './plugins/serf/coalescer.ts'
 export { createNode } from './platform/create-node.ts'
+export { type EtcdOptions, etcdStore } from './platform/etcd/index.ts'
 export type { Diagnosis, SeedState } from './plugins/diagnostics/diagnosis.ts'
 export type {
   HistoryEntry,

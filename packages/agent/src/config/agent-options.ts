@@ -12,6 +12,7 @@ import { readDns } from './read-dns.ts'
 import { readHandlers } from './read-handlers.ts'
 import { coerceSettings } from './coerce-settings.ts'
 import { readStores } from './read-stores.ts'
+import { readStrongStore } from './read-strong-store.ts'
 import type { SettingsMap } from './values.ts'
 
 /**
@@ -64,6 +65,7 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     metricsCompat: listOf<CompatibleMetrics>(settings, 'metricsCompat', COMPATIBLE_METRICS),
     dataDir: settingValue(settings, 'dataDir'),
     stores: readStores(settings.get('stores')),
+    strongStore: readStrongStore(settings),
     handlers: readHandlers(settings.get('handlers')),
   }
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))

@@ -190,6 +190,18 @@ export const SETTINGS: readonly Setting[] = [
   },
   { key: 'dataDir', kind: 'text', placeholder: 'DIR', help: 'directory for persistent stores (default: in memory)' },
   {
+    key: 'strongStore',
+    kind: 'text',
+    placeholder: 'STORE',
+    help: 'store for locks and consistent reads: embedded:NODE (not highly available) or etcd:URL,URL (default: none)',
+  },
+  {
+    key: 'etcd',
+    kind: 'map',
+    placeholder: 'KEY=VALUE',
+    help: 'etcd setting: prefix, user, passwordFile, or the PEM files ca, cert and key; repeatable',
+  },
+  {
     key: 'snapshot',
     kind: 'text',
     placeholder: 'FILE',

@@ -110,6 +110,7 @@ export type {
   StrongStore,
   StrongTransaction,
 } from './strong-store/api.ts'
+export { embeddedStore, type EmbeddedStoreApi, type EmbeddedStoreOptions } from './strong-store/embedded.ts'
 export {
   rumor,
   type ReceivedRumor,

@@ -1,0 +1,32 @@
+import { join } from 'node:path'
+import { type EtcdOptions, etcdStore, HearsayError } from 'hearsay'
+import { checkOptionTypes } from 'hearsay/internal'
+import { type AnyPlugin, embeddedStore, type Plugin } from 'hearsay/plugins'
+
+/** Cannot collide with a replicated store, because their directories never start with a dot. */
+const FOLDER = '.strong-store'
+
+/** The agent's strong store: embedded on the agent with this name, or in etcd. It must be the same on all agents. */
+export type StrongStoreOptions = { readonly embedded: string } | { readonly etcd: EtcdOptions }
+
+/**
+ * Returns the plugins that add `node.strongStore`: one, or none without a strong store.
+ * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_BAD_CERTIFICATE`.
+ */
+export function strongStorePlugins(options: StrongStoreOptions | undefined, dataDir: string | undefined): AnyPlugin[] {
+  if (options === undefined) return []
+  checkOptionTypes<{ embedded?: string; etcd?: EtcdOptions }>(options, { embedded: ['string'], etcd: ['object'] })
+  if (Object.keys(options).length !== 1)
+    throw new HearsayError('ERR_BAD_OPTION', 'strongStore must be either { embedded: NODE } or { etcd: { endpoints } }')
+  if ('embedded' in options)
+    return [embeddedStore({ server: options.embedded, path: dataDir === undefined ? undefined : join(dataDir, FOLDER) })]
+  const strongStore = etcdStore(options.etcd)
+  const plugin: Plugin = {
+    name: 'etcd-store',
+    setup(context) {
+      context.hook('closing', () => strongStore.close())
+      return { strongStore }
+    },
+  }
+  return [plugin]
+}

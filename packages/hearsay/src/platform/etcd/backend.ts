@@ -1,0 +1,204 @@
+import { HearsayError } from '../../base/errors.ts'
+import type {
+  StrongChange,
+  StrongEntry,
+  StrongGuard,
+  StrongLease,
+  StrongOperation,
+  StrongRange,
+  StrongResult,
+  StrongStatus,
+  StrongTransaction,
+} from '../../plugins/strong-store/api.ts'
+import type { ChangeBatch, StrongBackend } from '../../plugins/strong-store/client.ts'
+import { compacted } from '../../plugins/strong-store/history.ts'
+import type { Gateway } from './gateway.ts'
+
+/** A watch checks this often that its member still answers, because a frozen member looks like an idle one. */
+const PROBE_INTERVAL_MS = 3000
+
+// etcd's messages in JSON: bytes are base64, 64-bit integers are strings, and fields with default values are left out.
+interface KeyValue {
+  readonly key: string
+  readonly value?: string
+  readonly create_revision?: string
+  readonly mod_revision: string
+  readonly lease?: string
+}
+
+interface TxnResponse {
+  readonly header: { readonly revision: string }
+  readonly succeeded?: boolean
+  readonly responses?: readonly { readonly response_range?: { readonly kvs?: readonly KeyValue[] } }[]
+}
+
+interface WatchResponse {
+  readonly canceled?: boolean
+  readonly cancel_reason?: string
+  readonly compact_revision?: string
+  readonly events?: readonly { readonly type?: 'DELETE'; readonly kv: KeyValue }[]
+}
+
+/** Translates the calls of a strong store to etcd's API. It uses one member until a call to that member fails. */
+export class EtcdBackend implements StrongBackend {
+  readonly #members: readonly Gateway[]
+  readonly #prefix: string
+  #current = 0
+
+  constructor(members: readonly Gateway[], prefix: string) {
+    this.#members = members
+    this.#prefix = prefix
+  }
+
+  transact({ guards = [], operations }: StrongTransaction, signal: AbortSignal): Promise<StrongResult> {
+    const compare = guards.map((guard) => this.#compare(guard))
+    const success = operations.map((operation) => this.#operation(operation))
+    // Without any operation, etcd would check the guards against a member's possibly stale copy.
+    const failure = success.length > 0 ? [] : [{ request_range: this.#emptyRead() }]
+    return this.#attempt(async (member) => {
+      const response = await member.call<TxnResponse>('kv/txn', { compare, success, failure }, signal)
+      const { succeeded = false, responses = [] } = response
+      const results = responses.map(({ response_range }) => (response_range?.kvs ?? []).map((kv) => this.#entry(kv)))
+      return { succeeded, revision: Number(response.header.revision), results: succeeded ? results : [] }
+    })
+  }
+
+  grantLease(ttlMs: number, signal: AbortSignal): Promise<StrongLease> {
+    return this.#attempt(async (member) => {
+      const request = { TTL: Math.ceil(ttlMs / 1000) }
+      const { ID, TTL } = await member.call<{ ID: string; TTL: string }>('lease/grant', request, signal)
+      return { id: ID, ttlMs: Number(TTL) * 1000 }
+    })
+  }
+
+  renewLease(id: string, signal: AbortSignal): Promise<boolean> {
+    return this.#attempt(async (member) => {
+      // A renewal does not go through Raft, so a deposed leader would confirm it. After a linearizable read, any newer
+      // leader was elected during this call, and has restarted the time to live itself.
+      await this.#revision(member, signal)
+      const { TTL = 0 } = await member.call<{ TTL?: string }>('lease/keepalive', { ID: id }, signal)
+      return Number(TTL) > 0
+    })
+  }
+
+  async revokeLease(id: string, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#attempt((member) => member.call('lease/revoke', { ID: id }, signal))
+    } catch (error) {
+      if ((error as HearsayError).code !== 'ERR_NO_SUCH_LEASE') throw error
+    }
+  }
+
+  status(signal: AbortSignal): Promise<StrongStatus> {
+    return this.#attempt(async (member) => {
+      type List = { readonly members: readonly { readonly ID: string; readonly peerURLs: readonly string[] }[] }
+      const [{ leader }, { members }] = await Promise.all([
+        member.call<{ leader?: string }>('maintenance/status', {}, signal),
+        member.call<List>('cluster/member/list', {}, signal),
+      ])
+      if (leader === undefined) this.#abandon(member)
+      const peers = new Map(members.map(({ ID, peerURLs }) => [ID, peerURLs[0]?.replace(/^\w+:\/\//, '') ?? '']))
+      return { leader: peers.get(leader ?? ''), peers: [...peers.values()].sort() }
+    })
+  }
+
+  async *watch(range: StrongRange, afterRevision: number, outer: AbortSignal): AsyncGenerator<ChangeBatch> {
+    const member = this.#members[this.#current] as Gateway
+    const stream = new AbortController()
+    const abort = (): void => stream.abort()
+    let isProbing = true
+    const prober = setInterval(() => {
+      if (isProbing) return abort()
+      isProbing = true
+      this.#revision(member, stream.signal).then(() => (isProbing = false), abort)
+    }, PROBE_INTERVAL_MS)
+    outer.addEventListener('abort', abort)
+    try {
+      if ((await this.#revision(member, stream.signal)) < afterRevision) throw compacted(afterRevision)
+      isProbing = false
+      // It starts one revision early: etcd omits the deletions of the revision at which it was compacted (etcd#18089).
+      const create_request = { ...this.#range(range), start_revision: Math.max(1, afterRevision) }
+      for await (const response of member.stream<WatchResponse>('watch', { create_request }, stream.signal)) {
+        if (response.compact_revision !== undefined) throw compacted(afterRevision)
+        if (response.canceled === true) throw member.failure({ code: 7, message: response.cancel_reason ?? 'canceled' })
+        const changes = (response.events ?? [])
+          .map(({ type, kv }): StrongChange => {
+            const entry = this.#entry(kv)
+            return { key: entry.key, revision: entry.modRevision, entry: type === 'DELETE' ? undefined : entry }
+          })
+          .filter(({ revision }) => revision > afterRevision)
+        yield { revision: changes.at(-1)?.revision ?? afterRevision, changes }
+      }
+    } catch (error) {
+      if (!outer.aborted) this.#abandon(member)
+      throw error
+    } finally {
+      clearInterval(prober)
+      outer.removeEventListener('abort', abort)
+      abort()
+    }
+  }
+
+  close(): void {
+    for (const member of this.#members) member.close()
+  }
+
+  async #attempt<T>(send: (member: Gateway) => Promise<T>): Promise<T> {
+    const member = this.#members[this.#current] as Gateway
+    try {
+      return await send(member)
+    } catch (cause) {
+      const error = cause instanceof HearsayError ? cause : member.error('ERR_OUTCOME_UNKNOWN', 'unexpected response')
+      if (error.code === 'ERR_UNAVAILABLE' || error.code === 'ERR_OUTCOME_UNKNOWN') this.#abandon(member)
+      throw error
+    }
+  }
+
+  #abandon(member: Gateway): void {
+    if (this.#members[this.#current] === member) this.#current = (this.#current + 1) % this.#members.length
+  }
+
+  /** Returns the current revision, from a linearizable read. */
+  async #revision(member: Gateway, signal: AbortSignal): Promise<number> {
+    const { header } = await member.call<Partial<TxnResponse>>('kv/range', this.#emptyRead(), signal)
+    if (header === undefined) throw member.error('ERR_UNAVAILABLE', 'unexpected response')
+    return Number(header.revision)
+  }
+
+  #emptyRead(): object {
+    return { ...this.#range({ key: '\0' }), count_only: true }
+  }
+
+  #range(range: StrongRange): { key: string; range_end?: string } {
+    if ('key' in range) return { key: Buffer.from(this.#prefix + range.key).toString('base64') }
+    const bytes = Buffer.from(this.#prefix + range.prefix)
+    if (bytes.length === 0) return { key: 'AA==', range_end: 'AA==' } // a zero byte twice means all keys
+    const key = bytes.toString('base64')
+    bytes[bytes.length - 1] = (bytes.at(-1) as number) + 1 // UTF-8 has no byte 255
+    return { key, range_end: bytes.toString('base64') }
+  }
+
+  #compare(guard: StrongGuard): object {
+    const range = this.#range(guard)
+    if ('prefix' in guard) return { ...range, target: 'MOD', result: 'LESS', mod_revision: guard.maxModRevision + 1 }
+    if ('modRevision' in guard) return { ...range, target: 'MOD', result: 'EQUAL', mod_revision: guard.modRevision }
+    return { ...range, target: 'CREATE', result: 'EQUAL', create_revision: guard.createRevision }
+  }
+
+  #operation(operation: StrongOperation): object {
+    const range = this.#range(operation)
+    if (operation.type === 'get') return { request_range: range }
+    if (operation.type === 'delete') return { request_delete_range: range }
+    return { request_put: { ...range, value: Buffer.from(operation.value).toString('base64'), lease: operation.lease } }
+  }
+
+  #entry({ key, value = '', create_revision, mod_revision, lease }: KeyValue): StrongEntry {
+    return {
+      key: Buffer.from(key, 'base64').toString().slice(this.#prefix.length),
+      value: new Uint8Array(Buffer.from(value, 'base64')),
+      createRevision: Number(create_revision),
+      modRevision: Number(mod_revision),
+      lease,
+    }
+  }
+}

@@ -1,0 +1,77 @@
+import { readFileSync } from 'node:fs'
+import { createSecureContext, type SecureContext } from 'node:tls'
+import { badOption, errorMessage, HearsayError } from '../../base/errors.ts'
+import { checkOptionTypes } from '../../node/option-types.ts'
+import type { StrongStore } from '../../plugins/strong-store/api.ts'
+import { StrongClient } from '../../plugins/strong-store/client.ts'
+import { checkRange } from '../../plugins/strong-store/validate.ts'
+import { EtcdBackend } from './backend.ts'
+import { Gateway } from './gateway.ts'
+
+/** Options for {@link etcdStore}. */
+export interface EtcdOptions {
+  /** The client URLs of the members of one etcd cluster, such as `'https://etcd-1:2379'`. They are tried in order. */
+  readonly endpoints: readonly string[]
+  /** Put before every key, so that clusters and other programs can share one etcd. Default: `'hearsay/'`. */
+  readonly prefix?: string | undefined
+  /** The user for etcd's role-based access control. It needs to read and write the prefix. Default: none. */
+  readonly user?: string | undefined
+  readonly password?: string | undefined
+  /** The paths of PEM files for `https` endpoints. Default: the system's authorities, and no client certificate. */
+  readonly tls?: { readonly [Part in 'ca' | 'cert' | 'key']?: string | undefined } | undefined
+}
+
+const CLOCK = {
+  elapsed: (): number => performance.now(),
+  schedule(delayMs: number, action: () => void): () => void {
+    const timer = setTimeout(action, delayMs)
+    return () => clearTimeout(timer)
+  },
+}
+
+/**
+ * Returns a {@link StrongStore} in an etcd cluster, version 3.4 or later. It connects on first use, through etcd's JSON
+ * gateway, and changes to the next endpoint when one fails. Close it after the nodes that use it.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BAD_CERTIFICATE` if a TLS file cannot be used.
+ * @example
+ * const store = etcdStore({ endpoints: ['http://etcd-1:2379', 'http://etcd-2:2379', 'http://etcd-3:2379'] })
+ * const { succeeded } = await store.transact({
+ *   guards: [{ key: 'owner', createRevision: 0 }],
+ *   operations: [{ type: 'put', key: 'owner', value: Buffer.from('web-1') }],
+ * })
+ * await store.close()
+ */
+export function etcdStore(options: EtcdOptions): StrongStore {
+  const text = ['string'] as const
+  checkOptionTypes(options, { endpoints: ['array'], prefix: text, user: text, password: text, tls: ['object'] })
+  const { endpoints = [], prefix = 'hearsay/', user, password, tls } = options
+  const urls = Array.from(endpoints, parseEndpoint)
+  checkRange({ prefix })
+  if (urls.length === 0) throw badOption('etcd needs "endpoints", such as ["http://127.0.0.1:2379"]')
+  if ((user === undefined) !== (password === undefined)) throw badOption('etcd needs both a user and a password, or none')
+  if (tls !== undefined && urls.some(({ protocol }) => protocol === 'http:'))
+    throw badOption('TLS files are set for etcd, so all of its endpoints must start with https://')
+  const secureContext = tls === undefined ? undefined : readTls(tls)
+  const credentials = user === undefined ? undefined : { name: user, password: password ?? '' }
+  const members = urls.map((url) => new Gateway(url, secureContext, credentials))
+  return new StrongClient(new EtcdBackend(members, prefix), CLOCK)
+}
+
+/** The error does not quote the endpoint, which may contain a password. */
+function parseEndpoint(endpoint: string, index: number): URL {
+  const url = typeof endpoint === 'string' && URL.canParse(endpoint) ? new URL(endpoint) : undefined
+  if (url !== undefined && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`) return url
+  throw badOption(`etcd endpoint ${index + 1} must be http://HOST:PORT or https://HOST:PORT, without a user or a path`)
+}
+
+function readTls(tls: NonNullable<EtcdOptions['tls']>): SecureContext {
+  checkOptionTypes(tls, { ca: ['string'], cert: ['string'], key: ['string'] })
+  if ((tls.cert === undefined) !== (tls.key === undefined)) throw badOption('etcd needs both "cert" and "key", or none')
+  try {
+    const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((path) => (path === undefined ? path : readFileSync(path)))
+    return createSecureContext({ ca, cert, key })
+  } catch (cause) {
+    throw new HearsayError('ERR_BAD_CERTIFICATE', `cannot use the TLS files for etcd: ${errorMessage(cause)}`, { cause })
+  }
+}

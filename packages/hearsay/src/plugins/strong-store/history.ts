@@ -1,0 +1,55 @@
+import { HearsayError } from '../../base/errors.ts'
+import type { StrongChange, StrongRange } from './api.ts'
+import type { ChangeBatch } from './client.ts'
+import { sizeOf } from './key-space.ts'
+import { isInRange } from './validate.ts'
+
+/** Less than an rpc response can hold, so the whole history fits in one. */
+const MAX_BYTES = 4_194_304
+
+/** The most recent changes of the embedded store, for watches. */
+export class ChangeHistory {
+  /** The revision of the last batch. */
+  revision: number
+  /** The changes up to this revision have been discarded. */
+  #compacted: number
+  #batches: (ChangeBatch & { readonly bytes: number })[] = []
+  #bytes = 0
+
+  constructor(revision: number) {
+    this.revision = this.#compacted = revision
+  }
+
+  add(revision: number, changes: readonly StrongChange[]): void {
+    const bytes = changes.reduce((sum, { key, entry }) => sum + sizeOf(key, entry?.value), 0)
+    this.revision = revision
+    if (bytes > 0) this.#batches.push({ revision, changes, bytes })
+    this.#bytes += bytes
+    if (this.#bytes <= MAX_BYTES) return
+    this.#batches = this.#batches.filter((batch) => {
+      if (this.#bytes <= 0.75 * MAX_BYTES) return true
+      this.#bytes -= batch.bytes
+      this.#compacted = batch.revision
+      return false
+    })
+  }
+
+  /** Returns whether the history has all changes after a revision. */
+  covers(revision: number): boolean {
+    return revision >= this.#compacted && revision <= this.revision
+  }
+
+  /** @throws {HearsayError} `ERR_COMPACTED` */
+  since(range: StrongRange, revision: number): StrongChange[] {
+    if (!this.covers(revision)) throw compacted(revision)
+    return this.#batches
+      .slice(this.#batches.findLastIndex((batch) => batch.revision <= revision) + 1)
+      .flatMap(({ changes }) => changes.filter(({ key }) => isInRange(key, range)))
+  }
+}
+
+/** Creates the error of a watch that cannot start or continue after a revision. */
+export function compacted(revision: number): HearsayError {
+  const message = `the strong store does not have the changes after revision ${revision}: read again, and watch from there`
+  return new HearsayError('ERR_COMPACTED', message)
+}
