@@ -19,7 +19,9 @@ export function strongStorePlugins(options: StrongStoreOptions | undefined, data
   if (Object.keys(options).length !== 1)
     throw new HearsayError('ERR_BAD_OPTION', 'strongStore must be either { embedded: NODE } or { etcd: { endpoints } }')
   if ('embedded' in options)
-    return [embeddedStore({ server: options.embedded, path: dataDir === undefined ? undefined : join(dataDir, FOLDER) })]
+    return [
+      embeddedStore({ server: options.embedded, path: dataDir === undefined ? undefined : join(dataDir, FOLDER) }),
+    ]
   const strongStore = etcdStore(options.etcd)
   const plugin: Plugin = {
     name: 'etcd-store',

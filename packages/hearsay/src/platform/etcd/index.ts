@@ -49,7 +49,8 @@ export function etcdStore(options: EtcdOptions): StrongStore {
   const urls = Array.from(endpoints, parseEndpoint)
   checkRange({ prefix })
   if (urls.length === 0) throw badOption('etcd needs "endpoints", such as ["http://127.0.0.1:2379"]')
-  if ((user === undefined) !== (password === undefined)) throw badOption('etcd needs both a user and a password, or none')
+  if ((user === undefined) !== (password === undefined))
+    throw badOption('etcd needs both a user and a password, or none')
   if (tls !== undefined && urls.some(({ protocol }) => protocol === 'http:'))
     throw badOption('TLS files are set for etcd, so all of its endpoints must start with https://')
   const secureContext = tls === undefined ? undefined : readTls(tls)
@@ -72,6 +73,8 @@ function readTls(tls: NonNullable<EtcdOptions['tls']>): SecureContext {
     const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((path) => (path === undefined ? path : readFileSync(path)))
     return createSecureContext({ ca, cert, key })
   } catch (cause) {
-    throw new HearsayError('ERR_BAD_CERTIFICATE', `cannot use the TLS files for etcd: ${errorMessage(cause)}`, { cause })
+    throw new HearsayError('ERR_BAD_CERTIFICATE', `cannot use the TLS files for etcd: ${errorMessage(cause)}`, {
+      cause,
+    })
   }
 }

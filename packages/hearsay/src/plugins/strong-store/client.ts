@@ -137,7 +137,11 @@ export class StrongClient implements StrongStore {
     }
   }
 
-  async #call<T>(kind: CallKind, options: StrongCallOptions = {}, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async #call<T>(
+    kind: CallKind,
+    options: StrongCallOptions = {},
+    send: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     checkOptionTypes(options, { timeoutMs: ['number'], signal: ['object'] })
     checkDelay('timeoutMs', options.timeoutMs)
     const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options

@@ -31,9 +31,15 @@ export function checkTransaction(transaction: StrongTransaction): void {
   if ((operations as unknown) === undefined) throw badOption('a transaction needs "operations"')
   if (Math.max(guards.length, operations.length) > MAX_STEPS)
     throw new HearsayError('ERR_TOO_LARGE', `a transaction can have at most ${MAX_STEPS} guards and operations each`)
-  const bytes = [...Array.from(guards, checkGuard), ...Array.from(operations, checkOperation)].reduce((a, b) => a + b, 0)
+  const bytes = [...Array.from(guards, checkGuard), ...Array.from(operations, checkOperation)].reduce(
+    (a, b) => a + b,
+    0,
+  )
   if (bytes > MAX_TRANSACTION_BYTES)
-    throw new HearsayError('ERR_TOO_LARGE', `a transaction has ${bytes} bytes, but the limit is ${MAX_TRANSACTION_BYTES}`)
+    throw new HearsayError(
+      'ERR_TOO_LARGE',
+      `a transaction has ${bytes} bytes, but the limit is ${MAX_TRANSACTION_BYTES}`,
+    )
   const writes = operations.filter(({ type }) => type !== 'get')
   for (const [at, put] of writes.entries()) {
     if (put.type === 'put' && writes.some((other, index) => index !== at && isInRange(put.key, other)))
