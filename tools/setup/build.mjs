@@ -15,6 +15,16 @@ const DECLARATIONS = at('node_modules/.cache/hearsay/types')
 /** Bundled into the library, which needs only this small part of a package of 2 MB. */
 const PROTOBUF_WIRE = '@bufbuild/protobuf/wire'
 
+/** V8 keeps source text in memory, and one character such as "…" makes a whole file take two bytes per character. */
+const ASCII_ONLY = {
+  name: 'ascii-only',
+  generateBundle(_options, files) {
+    const escape = (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+    for (const file of Object.values(files))
+      if (file.type === 'chunk') file.code = file.code.replace(/[\u0080-\uffff]/g, escape)
+  },
+}
+
 const TARGETS = {
   /** The three packages, as they are published. */
   packages: {
@@ -122,7 +132,7 @@ async function buildProgram(folder, packageName, sources) {
 /** Bundles our own code; other dependencies stay imports. Source maps refer to `src/`, which is published too. */
 async function bundle(input, output) {
   await emit(
-    { input, external: (id) => id !== PROTOBUF_WIRE && isPackage(id) },
+    { input, external: (id) => id !== PROTOBUF_WIRE && isPackage(id), plugins: [ASCII_ONLY] },
     { chunkFileNames: 'chunk-[name]-[hash].js', sourcemapExcludeSources: true, comments: { jsdoc: false }, ...output },
   )
   for (const name of readdirSync(output.dir)) if (name.endsWith('.map')) shrinkSourceMap(join(output.dir, name))

@@ -2,10 +2,11 @@ import { AgentAccess } from './access/agent-access.ts'
 import { ConsulApi } from './consul/consul-api.ts'
 import { DEFAULT_HTTP_ADDRESS } from './default-address.ts'
 import { requireToken } from './http/authentication.ts'
-import { rejectBrowserRequests } from './http/browser-guard.ts'
-import { HttpServer } from './http/http-server.ts'
-import { addMonitorRoutes } from './http/monitor-routes.ts'
+import { isLocalRequest, rejectBrowserRequests } from './http/browser-guard.ts'
+import { HttpServer, type Intercept } from './http/http-server.ts'
+import { addMonitorRoutes, serveMonitorRoute } from './http/monitor-routes.ts'
 import { addNodeRoutes, type RouteTarget } from './http/node-routes.ts'
+import { addQueryRoutes, trackQueries } from './http/query-routes.ts'
 import type { RpcInfo } from './http/responses.ts'
 import type { AgentOptions } from './options.ts'
 import type { RpcTarget } from './rpc/command.ts'
@@ -24,18 +25,23 @@ export class AgentServers {
     this.#options = options
     this.access = new AgentAccess(options)
     this.consul = new ConsulApi({ ...target, datacenter: 'dc1', access: this.access }, options.acl)
+    const queries = trackQueries(target.node)
+    // Called on the first request that needs these routes.
     const addAll = (http: Parameters<typeof addNodeRoutes>[0]): void => {
       rejectBrowserRequests(http)
       requireToken(http, this.access)
       addMonitorRoutes(http, target)
       addNodeRoutes(http, target)
+      addQueryRoutes(http, target.node, queries)
     }
-    this.#api =
-      options.http === false
-        ? undefined
-        : new HttpServer('http', addAll, (request, response) => this.consul.http.serve(request, response))
+    const serveMonitor: Intercept = (request, response) => serveMonitorRoute(target, request, response)
+    const intercept: Intercept = (request, response) =>
+      this.consul.http.serve(request, response) || (isLocalRequest(request) && serveMonitor(request, response))
+    this.#api = options.http === false ? undefined : new HttpServer('http', addAll, intercept)
     this.#monitor =
-      options.monitor === undefined ? undefined : new HttpServer('monitor', (http) => addMonitorRoutes(http, target))
+      options.monitor === undefined
+        ? undefined
+        : new HttpServer('monitor', (http) => addMonitorRoutes(http, target), serveMonitor)
     this.#rpc = options.rpc === undefined || options.rpc === false ? undefined : new RpcServer(target, this.access)
   }
 

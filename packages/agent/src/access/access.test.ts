@@ -65,7 +65,7 @@ function bearer(token: string): RequestInit {
 /** Returns the method and path of every route in the HTTP reference. */
 function documentedRoutes(): [string, string][] {
   const reference = fs.readFileSync(new URL('../../../../docs/reference/http.md', import.meta.url), 'utf8')
-  const routes = [...reference.matchAll(/`(GET|POST|PUT|PATCH|DELETE) ([\w/-]+)/g)]
+  const routes = [...reference.matchAll(/`(GET|POST|PUT|PATCH|DELETE) ([\w/.-]+)/g)]
   return routes.map(([, method = '', path = '']) => [method, path.startsWith('/') ? path : `/v1/hearsay/${path}`])
 }
 

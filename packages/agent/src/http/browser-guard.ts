@@ -18,6 +18,11 @@ export function rejectBrowserRequests(http: FastifyInstance): void {
   })
 }
 
+/** Returns whether {@link rejectBrowserRequests} would accept a request. */
+export function isLocalRequest({ headers }: { readonly headers: IncomingHttpHeaders }): boolean {
+  return (foreignHostProblem(headers) ?? foreignOriginProblem(headers)) === undefined
+}
+
 /** Describes what is wrong with the `Host` header, unless it is an IP address, localhost or one of `names`. */
 export function foreignHostProblem(headers: IncomingHttpHeaders, names: readonly string[] = []): string | undefined {
   const host = (headers.host ?? '').replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1')

@@ -1,7 +1,15 @@
-import { createServer, type IncomingMessage, type ServerResponse, STATUS_CODES as STATUS_TEXTS } from 'node:http'
+import { once } from 'node:events'
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type ServerResponse,
+  STATUS_CODES as STATUS_TEXTS,
+} from 'node:http'
+import { createRequire } from 'node:module'
 import type { Socket } from 'node:net'
-import { type ConnectionError, fastify, type FastifyInstance, type FastifyReply } from 'fastify'
-import { formatHostPort, nearest } from 'hearsay/internal/base'
+import type { ConnectionError, fastify, FastifyInstance, FastifyReply } from 'fastify'
+import { errorMessage, formatHostPort, nearest } from 'hearsay/internal/base'
 import type { ListenSetting } from '../default-address.ts'
 import { checkListenAddress, listenError } from '../listen-address.ts'
 import { setRequestDeadline } from './request-deadline.ts'
@@ -17,45 +25,25 @@ const TIMED_OUT = { code: 'ERR_HTTP_REQUEST_TIMEOUT', message: 'Request timeout'
 /** Handles a request before Fastify sees it, and returns whether it did. */
 export type Intercept = (request: IncomingMessage, response: ServerResponse) => boolean
 
-/** One HTTP listener of an agent. */
+/** One HTTP listener of an agent. Fastify costs several MiB, so it is loaded by the first request that needs it. */
 export class HttpServer {
   readonly #setting: ListenSetting
-  readonly #http: FastifyInstance
+  readonly #addRoutes: (http: FastifyInstance) => void
+  readonly #server = createServer({ keepAliveTimeout: KEEP_ALIVE_MS, requestTimeout: 0 })
+  #fastify: Promise<RequestListener> | undefined
   #address = ''
   #isClosing = false
 
   /** @param setting - The setting that holds the address, for error messages. */
-  constructor(setting: ListenSetting, addRoutes: (http: FastifyInstance) => void, intercept?: Intercept) {
+  constructor(setting: ListenSetting, addRoutes: (http: FastifyInstance) => void, intercept: Intercept) {
     this.#setting = setting
-    this.#http = fastify({
-      serverFactory: (handle) =>
-        createServer({ keepAliveTimeout: KEEP_ALIVE_MS, requestTimeout: 0 }, (request, response) => {
-          if (intercept?.(request, response) !== true) handle(request, response)
-        }),
-      bodyLimit: BODY_LIMIT_BYTES,
-      forceCloseConnections: true,
-      return503OnClosing: false, // the hook below responds with the documented error body instead
-      frameworkErrors: (error, _request, reply) => void sendError(reply, error),
-      clientErrorHandler: sendConnectionError,
-    })
-    this.#http.server.headersTimeout = REQUEST_TIMEOUT_MS
-    const routes: Route[] = []
-    this.#http.addHook('onRoute', ({ method, url }) => {
-      if (method !== 'HEAD') routes.push({ method: String(method), url })
-    })
-    // This hook runs first, so an unknown path gives 404 before a token is checked or a body is read.
-    this.#http.addHook('onRequest', (request, reply, done) => {
-      const { socket } = request.raw
-      setRequestDeadline(request.raw, REQUEST_TIMEOUT_MS, () =>
-        reply.sent ? socket.destroy() : sendConnectionError(TIMED_OUT, socket),
-      )
-      if (this.#isClosing) void reply.code(503).send(errorBody('ERR_CLOSED', 'the agent is shutting down'))
-      else if (request.is404) void reply.code(404).send(errorBody('ERR_NO_ROUTE', noRouteMessage(request, routes)))
-      else done()
-    })
-    this.#http.removeContentTypeParser('text/plain') // browsers send text/plain cross-origin without a preflight
-    this.#http.setErrorHandler((error, _request, reply) => sendError(reply, error as RouteError))
-    addRoutes(this.#http)
+    this.#addRoutes = addRoutes
+    this.#server.headersTimeout = REQUEST_TIMEOUT_MS
+    this.#server.on('clientError', (error: ConnectionError, socket: Socket) => sendConnectionError(error, socket))
+    this.#server.on(
+      'request',
+      (request, response) => intercept(request, response) || void this.#route(request, response),
+    )
   }
 
   /** The bound `host:port`. */
@@ -67,18 +55,68 @@ export class HttpServer {
   async listen(address: string): Promise<void> {
     const { host, port } = checkListenAddress(this.#setting, address, true)
     try {
-      await this.#http.listen({ host, port, exclusive: true })
+      await once(this.#server.listen({ host, port, exclusive: true }), 'listening')
     } catch (error) {
       throw listenError(this.#setting, address, error)
     }
-    const bound = this.#http.server.address()
+    const bound = this.#server.address()
     this.#address = bound === null || typeof bound === 'string' ? address : formatHostPort(bound.address, bound.port)
   }
 
   async close(): Promise<void> {
     this.#isClosing = true
-    await this.#http.close()
+    await new Promise((resolve) => this.#server.close(resolve).closeAllConnections())
   }
+
+  async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    try {
+      const route = await (this.#fastify ??= this.#startFastify())
+      route(request, response)
+    } catch (error) {
+      this.#fastify = undefined // for example, the process is out of file descriptors
+      sendInternalError(response, error)
+    }
+  }
+
+  async #startFastify(): Promise<RequestListener> {
+    // Unlike import(), require() does not remember a failure.
+    const create = createRequire(import.meta.url)('fastify') as typeof fastify
+    const http = create({
+      bodyLimit: BODY_LIMIT_BYTES,
+      frameworkErrors: (error, _request, reply) => void sendError(reply, error),
+      schemaController: { compilersFactory: { buildValidator: refuseSchemas, buildSerializer: refuseSchemas } },
+    })
+    const routes: Route[] = []
+    http.addHook('onRoute', ({ method, url }) => {
+      if (method !== 'HEAD') routes.push({ method: String(method), url })
+    })
+    // This hook runs first, so an unknown path gives 404 before a token is checked or a body is read.
+    http.addHook('onRequest', (request, reply, done) => {
+      const { socket } = request.raw
+      setRequestDeadline(request.raw, REQUEST_TIMEOUT_MS, () =>
+        reply.sent ? socket.destroy() : sendConnectionError(TIMED_OUT, socket),
+      )
+      if (this.#isClosing) void reply.code(503).send(errorBody('ERR_CLOSED', 'the agent is shutting down'))
+      else if (request.is404) void reply.code(404).send(errorBody('ERR_NO_ROUTE', noRouteMessage(request, routes)))
+      else done()
+    })
+    http.removeContentTypeParser('text/plain') // browsers send text/plain cross-origin without a preflight
+    http.setErrorHandler((error, _request, reply) => sendError(reply, error as RouteError))
+    this.#addRoutes(http)
+    await http.ready()
+    return (request, response) => http.routing(request, response)
+  }
+}
+
+/** Replaces Fastify's schema compilers, which would load Ajv. */
+function refuseSchemas(): never {
+  throw new Error('routes validate their input with valibot')
+}
+
+/** Reports a failure outside of Fastify, and closes the connection. */
+export function sendInternalError(response: ServerResponse, error: unknown): void {
+  const body = JSON.stringify(errorBody('ERR_INTERNAL', errorMessage(error)))
+  response.writeHead(500, { 'content-type': 'application/json', connection: 'close' }).end(body)
 }
 
 interface Route {

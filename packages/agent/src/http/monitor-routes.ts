@@ -1,7 +1,9 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { FastifyInstance } from 'fastify'
-import type { AgentMetrics } from '../metrics/agent-metrics.ts'
+import type { AgentMetrics, MetricsText } from '../metrics/agent-metrics.ts'
 import type { Readiness } from '../readiness.ts'
-import { SCHEMA } from './responses.ts'
+import { sendInternalError } from './http-server.ts'
+import { type LiveResponse, type ReadyResponse, SCHEMA } from './responses.ts'
 
 /** The parts of the agent that the health and metrics routes use. */
 export interface MonitorTarget {
@@ -9,17 +11,47 @@ export interface MonitorTarget {
   readonly metrics: AgentMetrics
 }
 
+type Result = MetricsText & { readonly status: number }
+
+const ROUTES = new Map<string, (target: MonitorTarget) => Promise<Result>>([
+  ['/v1/hearsay/health/live', () => json(200, { schema: SCHEMA, live: true })],
+  [
+    '/v1/hearsay/health/ready',
+    ({ readiness: { notReadyReason: reason } }) =>
+      reason === undefined
+        ? json(200, { schema: SCHEMA, ready: true })
+        : json(503, { schema: SCHEMA, ready: false, reason }),
+  ],
+  ['/metrics', async ({ metrics }) => ({ status: 200, ...(await metrics.read()) })],
+])
+
+function json(status: number, body: LiveResponse | ReadyResponse): Promise<Result> {
+  return Promise.resolve({ status, contentType: 'application/json; charset=utf-8', text: JSON.stringify(body) })
+}
+
 /** Adds the health and metrics routes. They are read-only and reveal no member names. */
-export function addMonitorRoutes(http: FastifyInstance, { readiness, metrics }: MonitorTarget): void {
-  metrics.requests.watch(http)
-  http.get('/v1/hearsay/health/live', () => ({ schema: SCHEMA, live: true }))
-  http.get('/v1/hearsay/health/ready', (_request, reply) => {
-    const reason = readiness.notReadyReason
-    if (reason === undefined) return reply.send({ schema: SCHEMA, ready: true })
-    return reply.code(503).send({ schema: SCHEMA, ready: false, reason })
-  })
-  http.get('/metrics', async (_request, reply) => {
-    const { contentType, text } = await metrics.read()
-    return reply.type(contentType).send(text)
-  })
+export function addMonitorRoutes(http: FastifyInstance, target: MonitorTarget): void {
+  target.metrics.requests.watch(http)
+  for (const [path, handle] of ROUTES)
+    http.get(path, async (_request, reply) => {
+      const { status, contentType, text } = await handle(target)
+      return reply.code(status).type(contentType).send(text)
+    })
+}
+
+/** Serves a plain GET of one of these routes, so that probes and scrapes do not load Fastify. Returns whether it did. */
+export function serveMonitorRoute(target: MonitorTarget, request: IncomingMessage, response: ServerResponse): boolean {
+  const { method, url = '', headers } = request
+  const handle = ROUTES.get(url)
+  const hasBody = (headers['content-length'] ?? headers['transfer-encoding']) !== undefined
+  if (handle === undefined || method !== 'GET' || hasBody) return false
+  const startedAt = performance.now()
+  handle(target).then(
+    ({ status, contentType, text }) => {
+      response.writeHead(status, { 'content-type': contentType, 'content-length': Buffer.byteLength(text) }).end(text)
+      target.metrics.requests.add(url, method, String(status), performance.now() - startedAt)
+    },
+    (error: unknown) => sendInternalError(response, error),
+  )
+  return true
 }

@@ -26,7 +26,6 @@ import {
   type TagsResponse,
   toEventLine,
 } from './responses.ts'
-import { addQueryRoutes } from './query-routes.ts'
 import type { StatusResponse } from './status-response.ts'
 import { addRingRoutes } from './ring-routes.ts'
 import { addStoreRecoveryRoutes } from './store-recovery-routes.ts'
@@ -75,7 +74,6 @@ export function addNodeRoutes(http: FastifyInstance, agent: RouteTarget): void {
   addReadRoutes(http, agent)
   addWriteRoutes(http, agent)
   addTagRoutes(http, agent)
-  addQueryRoutes(http, agent.node)
   addDiagnosisRoutes(http, agent)
   addTopicRoutes(http, agent.node)
   addKeyRoutes(http, agent.node)

@@ -9,15 +9,23 @@ import { validate } from './validate.ts'
 /** The maximum number of queries that can await a response over HTTP. Beyond it, the oldest are dropped. */
 const MAX_PENDING = 1024
 
-/** Adds the routes for sending queries and responding to them. */
-export function addQueryRoutes(http: FastifyInstance, node: HearsayNode): void {
+/** Keeps the queries that the node receives from now on, by id, for `POST respond`. */
+export function trackQueries(node: HearsayNode): ReadonlyMap<string, ReceivedQuery> {
   const pending = new Map<string, ReceivedQuery>()
   node.on('query', (query) => {
     for (const [id, { remainingMs }] of pending)
       if (remainingMs === 0 || pending.size >= MAX_PENDING) pending.delete(id)
     pending.set(query.id, query)
   })
+  return pending
+}
 
+/** Adds the routes for sending queries and responding to them. */
+export function addQueryRoutes(
+  http: FastifyInstance,
+  node: HearsayNode,
+  pending: ReadonlyMap<string, ReceivedQuery>,
+): void {
   http.post('/v1/hearsay/query', (request, reply) => {
     const { name, payload, payloadBase64, ...options } = validate(queryBody, request.body)
     return sendResponses(node.query(name, decodePayload({ payload, payloadBase64 }), options), reply)

@@ -21,12 +21,13 @@ export class RequestTimer {
   /** Records every request of a server. */
   watch(http: FastifyInstance): void {
     http.addHook('onResponse', (request, reply, done) => {
-      this.#add(request.routeOptions.url ?? 'none', request.method, String(reply.statusCode), reply.elapsedTime)
+      this.add(request.routeOptions.url ?? 'none', request.method, String(reply.statusCode), reply.elapsedTime)
       done()
     })
   }
 
-  #add(route: string, method: string, code: string, ms: number): void {
+  /** Records one request. */
+  add(route: string, method: string, code: string, ms: number): void {
     const key = `${method} ${route} ${code}`
     const kind = this.#kinds.get(key) ?? { route, method, code, times: new DurationHistogram() }
     this.#kinds.set(key, kind)
