@@ -95,6 +95,7 @@ export {
   type SingletonEvents,
   type SingletonOptions,
   type SingletonTask,
+  type StrictSingletonOptions,
 } from './singleton/index.ts'
 export type {
   StrongCallOptions,

@@ -2,20 +2,20 @@ import { EventEmitter } from 'events'
 import { errorMessage, HearsayError } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
 import { safely } from '../../node/safely.ts'
-import type { KeyHold, Ring } from '../ring/api.ts'
 import { Waiters } from '../ring/waiters.ts'
 import type { RequestOptions } from '../rpc/api.ts'
 import type { Context } from '../shared/context.ts'
 import type { Singleton, SingletonEvents, SingletonTask } from './api.ts'
+import type { Election } from './election.ts'
 
 const MIN_BACKOFF_MS = 1000
 const MAX_BACKOFF_MS = 30_000
 
-/** Runs a task while this node owns the only key of a ring. It moves that key to itself, so new members do not take it. */
+/** Runs a task while this node is the winner of an election. */
 export class SingletonRunner extends EventEmitter<SingletonEvents> implements Singleton {
   readonly name: string
   readonly #context: Context
-  readonly #ring: Ring
+  readonly #election: Election
   readonly #task: SingletonTask
   readonly #timeoutMs: number
   readonly #onStop: () => void
@@ -23,22 +23,28 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
   #running: AbortController | undefined
   #isStopped = false
 
-  constructor(context: Context, name: string, ring: Ring, task: SingletonTask, timeoutMs: number, onStop: () => void) {
+  constructor(
+    context: Context,
+    name: string,
+    election: Election,
+    task: SingletonTask,
+    timeoutMs: number,
+    onStop: () => void,
+  ) {
     super()
     this.name = name
     this.#context = context
-    this.#ring = ring
+    this.#election = election
     this.#task = task
     this.#timeoutMs = timeoutMs
     this.#onStop = onStop
     this.#waiters = new Waiters(context.host)
-    const onChange = (): void => {
-      if (!ring.owns(name)) this.#abort(new HearsayError('ERR_ABORTED', `this node no longer owns singleton "${name}"`))
-      else if (this.isRunning && ring.members().every(({ movedShards }) => movedShards === 0))
-        ring.move(name, context.node.name).catch(() => {}) // a long pause has dropped the claim
+    election.onChange(() => {
+      if (!election.isOwner)
+        this.#abort(new HearsayError('ERR_ABORTED', `this node no longer owns singleton "${name}"`))
+      else if (this.isRunning) election.reassert?.()
       this.#waiters.notify()
-    }
-    ring.on('change', onChange).on('ready', onChange)
+    })
     this.#loop().catch(() => {}) // it ends when the waiters are closed
   }
 
@@ -47,12 +53,11 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
   }
 
   owner(): Member | undefined {
-    return this.#isStopped || this.#ring.members().length === 0 ? undefined : this.#ring.owner(this.name)
+    return this.#isStopped ? undefined : this.#election.owner()
   }
 
   async close(options: RequestOptions = {}): Promise<void> {
-    const { unconfirmed } = await this.#ring.close(options)
-    if (unconfirmed.length > 0 && !this.#isStopped) this.#warnOfOverlap()
+    if (!(await this.#election.close(options)) && !this.#isStopped) this.#warnOfOverlap()
     this.stop()
   }
 
@@ -66,6 +71,7 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
     const error = new HearsayError('ERR_CLOSED', `singleton "${this.name}" was closed`)
     this.#isStopped = true
     this.#onStop()
+    this.#election.stop?.()
     this.#waiters.close(error)
     this.#abort(error)
   }
@@ -73,14 +79,14 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
   async #loop(): Promise<void> {
     const { host, warn } = this.#context
     for (let backoffMs = MIN_BACKOFF_MS; ; ) {
-      await this.#waiters.wait(() => this.#ring.owns(this.name))
-      const hold = await this.#claim().catch(() => undefined)
-      if (hold === undefined) {
+      await this.#waiters.wait(() => this.#election.isCandidate)
+      const term = await this.#election.claim().catch(() => undefined)
+      if (term === undefined) {
         await this.#waiters.wait(() => false, { timeoutMs: 10 })
         continue
       }
       const startedAt = host.now()
-      const failure = await this.#run().finally(hold.release)
+      const failure = await this.#run(term.fencingToken).finally(term.release)
       if (failure === undefined || host.now() - startedAt > MAX_BACKOFF_MS) backoffMs = MIN_BACKOFF_MS
       if (failure === undefined) continue
       const message = `the task of singleton "${this.name}" failed, and restarts in ${backoffMs} ms: ${errorMessage(failure.cause)}`
@@ -90,22 +96,15 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
     }
   }
 
-  /** Waits until all members know that the key stays on this node. */
-  async #claim(): Promise<KeyHold | undefined> {
-    await this.#ring.move(this.name, this.#context.node.name)
-    await this.#ring.ready()
-    return this.#ring.acquire(this.name)
-  }
-
   /** Runs the task until its signal is aborted and it has settled. Returns its failure, if that came first. */
-  async #run(): Promise<HearsayError | undefined> {
-    if (this.#isStopped || !this.#ring.owns(this.name)) return undefined
+  async #run(fencingToken: number | undefined): Promise<HearsayError | undefined> {
+    if (this.#isStopped || !this.#election.isOwner) return undefined
     const { signal } = (this.#running = new AbortController())
     const run: { isSettled: boolean; failure?: HearsayError } = { isSettled: false }
     safely(() => this.emit('start'))
     void (async () => {
       try {
-        if (!signal.aborted) await this.#task({ signal })
+        if (!signal.aborted) await this.#task({ signal, fencingToken })
       } catch (cause) {
         if (!signal.aborted) {
           run.failure = new HearsayError('ERR_ABORTED', `the task of singleton "${this.name}" failed`, { cause })

@@ -1,0 +1,26 @@
+import type { Ring } from '../ring/api.ts'
+import type { Election } from './election.ts'
+
+/** Elects the owner of the only key of a ring. The owner moves that key to itself, so new members do not take it. */
+export function ringElection(ring: Ring, key: string, self: string): Election {
+  return {
+    get isCandidate() {
+      return ring.owns(key)
+    },
+    get isOwner() {
+      return ring.owns(key)
+    },
+    onChange: (listener) => ring.on('change', listener).on('ready', listener),
+    reassert() {
+      // A long pause drops the claim.
+      if (ring.members().every(({ movedShards }) => movedShards === 0)) ring.move(key, self).catch(() => {})
+    },
+    async claim() {
+      await ring.move(key, self)
+      await ring.ready() // all members now know that the key stays on this node
+      return ring.acquire(key)
+    },
+    owner: () => (ring.members().length === 0 ? undefined : ring.owner(key)),
+    close: async (options) => (await ring.close(options)).unconfirmed.length === 0,
+  }
+}

@@ -1,0 +1,63 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { TestProcess } from './child-process.ts'
+import { freePorts } from './free-ports.ts'
+import { waitUntil } from './wait-until.ts'
+
+/** One member of an {@link EtcdCluster}. */
+export interface EtcdMember {
+  readonly url: string
+  /** The `host:port` by which `status()` names it. */
+  readonly peer: string
+  process: TestProcess
+  /** Starts it again with its data, after it was killed. */
+  restart(): void
+}
+
+/** etcd processes on loopback, with their data in a temporary folder. */
+export class EtcdCluster implements AsyncDisposable {
+  readonly members: EtcdMember[] = []
+  readonly #folder = mkdtempSync(join(tmpdir(), 'hearsay-etcd-'))
+
+  /** Starts the members, and waits until all of them serve clients. */
+  static async start(program: string, size: number, args: readonly string[] = []): Promise<EtcdCluster> {
+    const cluster = new EtcdCluster()
+    const ports = await freePorts(2 * size)
+    const peers = ports.slice(size).map((port) => `127.0.0.1:${port}`)
+    const scheme = args.some((arg) => arg.startsWith('--cert-file')) ? 'https' : 'http'
+    for (const [index, peer] of peers.entries()) {
+      const url = `${scheme}://127.0.0.1:${ports[index]}`
+      const flags = Object.entries({
+        name: `e${index}`,
+        'data-dir': join(cluster.#folder, `e${index}`),
+        'listen-client-urls': url,
+        'advertise-client-urls': url,
+        'listen-peer-urls': `http://${peer}`,
+        'initial-advertise-peer-urls': `http://${peer}`,
+        'initial-cluster': peers.map((address, at) => `e${at}=http://${address}`).join(','),
+      }).map(([name, value]) => `--${name}=${value}`)
+      const launch = (): TestProcess => new TestProcess(program, [...flags, ...args])
+      const member: EtcdMember = { url, peer, process: launch(), restart: () => void (member.process = launch()) }
+      cluster.members.push(member)
+    }
+    await cluster.ready()
+    return cluster
+  }
+
+  get endpoints(): string[] {
+    return this.members.map(({ url }) => url)
+  }
+
+  /** Waits until all members serve clients. */
+  async ready(): Promise<void> {
+    const outputs = (): string[] => this.members.map(({ process }) => process.output)
+    const isReady = (): boolean => outputs().every((output) => /serving (insecure )?client requests/.test(output))
+    await waitUntil('etcd serves clients', isReady, { seen: () => outputs().map((output) => output.slice(-500)) })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.members.map(({ process }) => process.kill()))
+    rmSync(this.#folder, { recursive: true, force: true })
+  }
+}
