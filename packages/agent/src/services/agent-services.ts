@@ -1,0 +1,227 @@
+import { HearsayError } from 'hearsay'
+import { checkOptionTypes } from 'hearsay/internal'
+import type { HealthStatus } from 'hearsay/plugins'
+import type { CheckDefinition, LocalCheck, LocalService, ServiceDefinition, ServiceOptions } from './api.ts'
+import {
+  type Check,
+  NODE_MAINTENANCE,
+  reject,
+  SERVICE_MAINTENANCE,
+  toCheck,
+  toDefinitions,
+  toService,
+  uniqueIds,
+} from './definitions.ts'
+import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
+import { type Change, Registry, type RegistryContext } from './registry.ts'
+
+/**
+ * `agent.services`: the services and health checks of this agent, which it publishes to the catalog.
+ *
+ * A change is in effect when its method returns. With a `dataDir`, the promise resolves once the change is durable, or
+ * rejects with `ERR_FILE` or `ERR_DISK_FULL`, and the agent keeps trying to save it. Every change can also reject with
+ * `ERR_BAD_OPTION`, `ERR_TOO_LARGE` or `ERR_CLOSED`, and then has no effect.
+ *
+ * @example
+ * await agent.services.register({ name: 'web', port: 80, checks: [{ tcp: '127.0.0.1:80', intervalMs: 5000 }] })
+ */
+export class AgentServices {
+  readonly #context: RegistryContext
+  readonly #registry: Registry
+  #isClosed = false
+
+  /** @internal Use `agent.services`. */
+  constructor(context: RegistryContext) {
+    this.#context = context
+    this.#registry = new Registry(context)
+  }
+
+  /** @internal Publishes the node's description, and the configured and saved services. */
+  restore(nodeId: string): void {
+    const { catalog, options } = this.#context
+    catalog.updateNode({ id: nodeId, meta: options.nodeMeta ?? {} })
+    this.#registry.restore(toDefinitions(options))
+  }
+
+  /** @internal */
+  startSaving(): void {
+    this.#registry.startSaving()
+  }
+
+  /** @internal */
+  close(): Promise<void> {
+    this.#isClosed = true
+    return this.#registry.close()
+  }
+
+  /**
+   * Returns the registered services.
+   *
+   * @example
+   * for (const { id, port } of agent.services.list()) console.log(id, port)
+   */
+  list(): readonly LocalService[] {
+    return this.#registry.services()
+  }
+
+  /**
+   * Returns the service with an id, if it is registered.
+   *
+   * @example
+   * console.log(agent.services.get('web')?.port)
+   */
+  get(id: string): LocalService | undefined {
+    return this.#registry.service(id)
+  }
+
+  /**
+   * Returns all checks, or those of one service, or for `''` those of the node, sorted by id.
+   *
+   * @example
+   * const failing = agent.services.checks('web').filter(({ status }) => status !== 'passing')
+   */
+  checks(serviceId?: string): readonly LocalCheck[] {
+    return this.#registry.checks(serviceId).map(({ local }) => local)
+  }
+
+  /**
+   * Returns the check with an id, if it is registered.
+   *
+   * @example
+   * console.log(agent.services.check('service:web')?.output)
+   */
+  check(id: string): LocalCheck | undefined {
+    return this.#registry.check(id)?.local
+  }
+
+  /**
+   * Adds a service, or replaces the one with the same id. A check whose id exists keeps its status. The service's other
+   * checks are removed, unless `keepChecks` is set. Maintenance mode is kept.
+   *
+   * @throws {HearsayError} `ERR_UNSUPPORTED` for a script check, unless `scriptChecks` is `'all'`.
+   * @example
+   * await agent.services.register({ name: 'worker', checks: [{ ttlMs: 30_000 }] })
+   */
+  async register(definition: ServiceDefinition, options: { readonly keepChecks?: boolean } = {}): Promise<void> {
+    checkOptionTypes(options, { keepChecks: ['boolean'] })
+    const { service, checks } = toService(definition)
+    uniqueIds(checks, 'checks')
+    const old = options.keepChecks ? [] : this.checks(service.id).filter(({ type }) => type !== 'maintenance')
+    await this.#apply({ services: [service], checks, removedChecks: old.map(({ id }) => id) })
+  }
+
+  /**
+   * Removes a service and its checks. A configured service returns at the next reload or restart.
+   *
+   * @returns Whether it was registered.
+   * @example
+   * await agent.services.deregister('web')
+   */
+  async deregister(id: string): Promise<boolean> {
+    checkOptionTypes({ id }, { id: ['string'] })
+    const exists = this.get(id) !== undefined
+    await this.#apply({ removedServices: exists ? [id] : [] })
+    return exists
+  }
+
+  /**
+   * Adds a check to the node or to a registered service, or replaces the one with the same id.
+   *
+   * @throws {HearsayError} `ERR_NO_SUCH_SERVICE`; `ERR_UNSUPPORTED` for a script check, unless `scriptChecks` is `'all'`.
+   * @example
+   * await agent.services.registerCheck({ name: 'ssh', tcp: '127.0.0.1:22', intervalMs: 10_000 })
+   */
+  async registerCheck(definition: CheckDefinition): Promise<void> {
+    const check = toCheck(definition)
+    if (check.serviceId !== '') this.#assertService(check.serviceId)
+    await this.#apply({ checks: [check] })
+  }
+
+  /**
+   * Removes a check.
+   *
+   * @returns Whether it was registered.
+   * @example
+   * await agent.services.deregisterCheck('ssh')
+   */
+  async deregisterCheck(id: string): Promise<boolean> {
+    checkOptionTypes({ id }, { id: ['string'] })
+    const exists = this.check(id) !== undefined
+    await this.#apply({ removedChecks: exists ? [id] : [] })
+    return exists
+  }
+
+  /**
+   * Sets the status of a TTL check, and restarts its TTL.
+   *
+   * @throws {HearsayError} `ERR_NO_SUCH_CHECK` if no TTL check has that id.
+   * @example
+   * await agent.services.updateCheck('service:worker', 'passing', '3 jobs queued')
+   */
+  async updateCheck(id: string, status: HealthStatus, output = ''): Promise<void> {
+    this.#assertOpen()
+    checkOptionTypes({ id, output }, { id: ['string'], output: ['string'] })
+    if (!['passing', 'warning', 'critical'].includes(status)) reject(`Invalid check status: '${String(status)}'`)
+    const check = this.#registry.check(id)
+    if (check?.definition.type !== 'ttl')
+      throw new HearsayError('ERR_NO_SUCH_CHECK', `CheckID "${id}" does not have associated TTL`)
+    check.heartbeat({ status, output })
+    this.#registry.saveCheck(id)
+    await this.#registry.flushed()
+  }
+
+  /**
+   * Turns maintenance mode on or off for a service or, without `serviceId`, for the node. It adds a critical check.
+   *
+   * @throws {HearsayError} `ERR_NO_SUCH_SERVICE`
+   * @example
+   * await agent.services.setMaintenance(true, { serviceId: 'web', reason: 'deploying' })
+   */
+  async setMaintenance(
+    isEnabled: boolean,
+    options: { readonly serviceId?: string | undefined; readonly reason?: string | undefined } = {},
+  ): Promise<void> {
+    if (typeof isEnabled !== 'boolean') reject('the first argument of setMaintenance() must be true or false')
+    checkOptionTypes(options, { serviceId: ['string'], reason: ['string'] })
+    if (options.serviceId !== undefined) this.#assertService(options.serviceId)
+    const { serviceId = '', reason } = options
+    const [id, scope] = serviceId ? [SERVICE_MAINTENANCE + serviceId, 'Service'] : [NODE_MAINTENANCE, 'Node']
+    const fallback = `Maintenance mode is enabled for this ${scope.toLowerCase()}, but no reason was provided. This is a default message.`
+    const notes = truncate(reason || fallback, MAX_OUTPUT_BYTES)
+    const check: Check = { id, name: `${scope} Maintenance Mode`, serviceId, notes, type: 'maintenance' }
+    await this.#apply(isEnabled ? { checks: this.check(id) ? [] : [check] } : { removedChecks: [id] })
+  }
+
+  /**
+   * Replaces the `services`, `checks` and `nodeMeta` that the agent was created with, as a reload does. Checks keep their
+   * status, and what is unchanged wakes no watcher.
+   *
+   * @example
+   * await agent.services.configure({ services: [{ name: 'web', port: 8080 }], nodeMeta: { rack: 'a' } })
+   */
+  async configure(options: Pick<ServiceOptions, 'services' | 'checks' | 'nodeMeta'>): Promise<void> {
+    this.#assertOpen()
+    if (typeof options !== 'object' || (options as unknown) === null) reject('configure() needs an object')
+    this.#registry.configure(toDefinitions({ ...options, scriptChecks: this.#context.options.scriptChecks }))
+    this.#context.catalog.updateNode({ meta: options.nodeMeta ?? {} })
+    await this.#registry.flushed()
+  }
+
+  #apply(change: Change): Promise<void> {
+    this.#assertOpen()
+    if (this.#context.options.scriptChecks !== 'all' && change.checks?.some(({ type }) => type === 'script')) {
+      const advice = 'define the check in the configuration, and set scriptChecks to "local"'
+      throw new HearsayError('ERR_UNSUPPORTED', `Scripts are disabled on this agent from remote calls; ${advice}`)
+    }
+    this.#registry.apply(change)
+    return this.#registry.flushed()
+  }
+
+  #assertService(id: string): void {
+    if (this.get(id) === undefined) throw new HearsayError('ERR_NO_SUCH_SERVICE', `ServiceID "${id}" does not exist`)
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw new HearsayError('ERR_CLOSED', 'the agent has stopped')
+  }
+}

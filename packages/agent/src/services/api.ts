@@ -1,0 +1,85 @@
+import type { HealthCheck, HealthStatus, Service } from 'hearsay/plugins'
+
+/** A health check. Set exactly one of `http`, `tcp`, `grpc`, `args`, `ttlMs`, and `aliasService` or `aliasNode`. */
+export interface CheckDefinition {
+  /** Unique on this agent. Default: `name`, or within a service `service:ID`, or `service:ID:N` if it has several checks. */
+  readonly id?: string
+  readonly name?: string
+  /** The service that the check belongs to. Default: the node, so that the check applies to all of its services. */
+  readonly serviceId?: string
+  readonly notes?: string
+  /** The status until the first result. Default: `'critical'`. */
+  readonly status?: HealthStatus
+  /** A URL to request. 2xx is passing, 429 is a warning, and anything else is critical. */
+  readonly http?: string
+  /** Default: `'GET'`. */
+  readonly method?: string
+  readonly headers?: Readonly<Record<string, readonly string[]>>
+  readonly body?: string
+  /** Default: up to 10 redirects are followed. */
+  readonly disableRedirects?: boolean
+  /** A `host:port` to connect to. */
+  readonly tcp?: string
+  readonly tcpUseTls?: boolean
+  /** A `host:port` or `host:port/service` that implements `grpc.health.v1`. */
+  readonly grpc?: string
+  readonly grpcUseTls?: boolean
+  readonly tlsSkipVerify?: boolean
+  readonly tlsServerName?: string
+  /** A program and its arguments, run without a shell. Exit code 0 is passing, and 1 a warning. Needs `scriptChecks`. */
+  readonly args?: readonly string[]
+  /** The check turns critical unless it is updated within this time, in milliseconds. */
+  readonly ttlMs?: number
+  /** The id of a service whose health the check mirrors. */
+  readonly aliasService?: string
+  /** The node whose health the check mirrors, or on which `aliasService` runs. Default: this node. */
+  readonly aliasNode?: string
+  /** The pause between runs, in milliseconds. Required for `http`, `tcp`, `grpc` and `args`. Minimum: 100. */
+  readonly intervalMs?: number
+  /** The time limit of a run, in milliseconds. Default: 10000, or 30000 for a program. */
+  readonly timeoutMs?: number
+  /** How much output is kept, in bytes. Default and maximum: 4096. */
+  readonly outputMaxSize?: number
+  /** The number of consecutive successes after which the check recovers. Default: 1. */
+  readonly successBeforePassing?: number
+  /** The number of consecutive failures after which a passing check warns. Default: `failuresBeforeCritical`. */
+  readonly failuresBeforeWarning?: number
+  /** The number of consecutive failures after which the check is critical. Default: 1. */
+  readonly failuresBeforeCritical?: number
+  /** Deregisters the service once the check has been critical for this long, in milliseconds. Minimum: 60000. */
+  readonly deregisterCriticalServiceAfterMs?: number
+}
+
+/** A service of the agent, with its checks. Only `name` is required. */
+export interface ServiceDefinition extends Partial<LocalService> {
+  readonly name: string
+  readonly checks?: readonly CheckDefinition[]
+}
+
+/** A service that is registered with the agent. */
+export type LocalService = Omit<Service, 'checks'>
+
+/** A check that is registered with the agent, and its latest result. */
+export interface LocalCheck extends HealthCheck {
+  /** `''` for a check of the node. */
+  readonly serviceId: string
+  readonly intervalMs: number | undefined
+  readonly timeoutMs: number | undefined
+}
+
+/** The options of `createAgent()` that concern services and checks. */
+export interface ServiceOptions {
+  /** Services to register at startup. They take precedence over saved registrations with the same id. */
+  readonly services?: readonly ServiceDefinition[] | undefined
+  /** Checks to register at startup. */
+  readonly checks?: readonly CheckDefinition[] | undefined
+  /**
+   * Which checks may run programs: none (`'off'`, the default), those in `services` and `checks` (`'local'`), or `'all'`,
+   * which lets every client that may register a service run any program as the agent's user.
+   */
+  readonly scriptChecks?: 'off' | 'local' | 'all' | undefined
+  /** How often a check's output is published while its status is unchanged, in milliseconds. Default: 300000. */
+  readonly checkUpdateIntervalMs?: number | undefined
+  /** This node's metadata in the catalog: at most 64 pairs. */
+  readonly nodeMeta?: Readonly<Record<string, string>> | undefined
+}

@@ -1,0 +1,173 @@
+import { existsSync } from 'node:fs'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { HearsayError, type HearsayNode, type NodeWarning, type ReplicatedStore } from 'hearsay'
+import { errorMessage, sampleItems } from 'hearsay/internal/base'
+import type { Catalog, ExternalNode, HealthCheck, NodeDescription } from 'hearsay/plugins'
+import type { LocalService } from './api.ts'
+
+/** A check of an external node, or of one of its services. */
+export type ExternalCheck = HealthCheck & { readonly serviceId: string }
+
+/** An external node. Each part is a record of its own, so that agents can change different parts concurrently. */
+export interface ExternalParts {
+  node: Omit<NodeDescription, 'checks'> | undefined
+  readonly services: Map<string, LocalService>
+  readonly checks: Map<string, ExternalCheck>
+}
+
+const STORE = 'hearsay.external-nodes'
+/** The method with which an agent that has records tells another to open the store. */
+const OPEN_METHOD = 'hearsay.external-nodes.open'
+const INVITE_INTERVAL_MS = 2000
+const FANOUT = 8
+const SYNC_TIMEOUT_MS = 5000
+
+/**
+ * The nodes of `/v1/catalog/register`. They are kept in a replicated store, and every agent lists all of them. An agent
+ * opens the store when it is used or invited to, so a cluster without external nodes has no store and no timer.
+ */
+export class ExternalNodes {
+  readonly #node: HearsayNode
+  readonly #catalog: Catalog
+  readonly #folder: string | undefined
+  readonly #warn: (warning: NodeWarning) => void
+  readonly #stale = new Set<string>()
+  #opening: Promise<ReplicatedStore<unknown>> | undefined
+  #inviting: NodeJS.Timeout | undefined
+
+  constructor(node: HearsayNode, catalog: Catalog, folder: string | undefined, warn: (warning: NodeWarning) => void) {
+    this.#node = node
+    this.#catalog = catalog
+    this.#folder = folder
+    this.#warn = warn
+    node.handle(OPEN_METHOD, () => void this.#open().catch((error: unknown) => this.#report('open their store', error)))
+  }
+
+  /** Lists the external nodes in the data directory. */
+  async start(): Promise<void> {
+    if (this.#folder !== undefined && existsSync(this.#folder)) await this.#open()
+  }
+
+  close(): void {
+    clearInterval(this.#inviting)
+  }
+
+  /**
+   * Changes a node, and resolves when the change is durable on this agent.
+   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP`, and the errors of `catalog.registerNode()` and `store.batch()`.
+   */
+  async update(name: string, edit: (parts: ExternalParts) => void): Promise<void> {
+    const store = await this.#open()
+    await store.ready({ signal: AbortSignal.timeout(SYNC_TIMEOUT_MS) }).catch(() => {
+      throw new HearsayError('ERR_NOT_CAUGHT_UP', 'this agent has not yet received the external nodes: try again')
+    })
+    const before = new Map([...store.entries(prefixOf(name))].map(([key, { text }]) => [key, text]))
+    const parts = readParts(store, name)
+    edit(parts)
+    this.#list(name, parts) // validates
+    const after = toRecords(name, parts)
+    const writes = [...new Set([...before.keys(), ...after.keys()])]
+      .map((key) => ({ key, value: after.get(key) }))
+      .filter(({ key, value }) => JSON.stringify(value) !== before.get(key))
+    try {
+      if (writes.length > 0) await store.batch(writes)
+    } catch (error) {
+      this.#refresh(store, name)
+      throw error
+    }
+  }
+
+  #open(): Promise<ReplicatedStore<unknown>> {
+    this.#opening ??= this.#node.store(STORE, { codec: 'json', durable: this.#folder }).then(
+      (store) => {
+        for (const name of new Set([...store.entries()].map(([key]) => nameOf(key)))) this.#refresh(store, name)
+        void this.#follow(store).catch((error: unknown) => this.#report('follow their store', error))
+        return store
+      },
+      (error: unknown) => {
+        this.#opening = undefined
+        throw error
+      },
+    )
+    return this.#opening
+  }
+
+  async #follow(store: ReplicatedStore<unknown>): Promise<void> {
+    for await (const { key } of store.watch()) {
+      if (this.#stale.size === 0) void nextTurn().then(() => this.#refreshStale(store))
+      this.#stale.add(nameOf(key))
+    }
+  }
+
+  #refreshStale(store: ReplicatedStore<unknown>): void {
+    for (const name of this.#stale) if (!store.isClosed) this.#refresh(store, name)
+    this.#stale.clear()
+  }
+
+  #refresh(store: ReplicatedStore<unknown>, name: string): void {
+    try {
+      this.#list(name, readParts(store, name))
+    } catch (error) {
+      this.#report(`list "${name}"`, error)
+    }
+    if (this.#inviting === undefined && !store.isClosed) this.#startInviting(store)
+  }
+
+  #list(name: string, { node, services, checks }: ExternalParts): void {
+    if (node === undefined) return void this.#catalog.deregisterNode(name)
+    const checksOf = (id: string): HealthCheck[] => [...checks.values()].flatMap(({ serviceId, ...check }) => (serviceId === id ? check : []))
+    const listed = [...services.values()].map((service) => ({ ...service, checks: checksOf(service.id) }))
+    this.#catalog.registerNode({ ...node, checks: checksOf(''), services: listed } satisfies ExternalNode, { gossip: false })
+  }
+
+  /** Invitations spread like a rumor. New members are invited at once, and the periodic ones make up for any loss. */
+  #startInviting(store: ReplicatedStore<unknown>): void {
+    const invite = (name: string): void => {
+      if (store.isClosed || store.size === 0 || name === this.#node.name) return
+      this.#node.request(name, OPEN_METHOD).catch(() => {}) // the member need not be an agent
+    }
+    const inviteSome = (count: number): void => {
+      const peers = new Set([this.#node.name, ...(this.#node.stores().find(({ name }) => name === STORE)?.peers ?? [])])
+      const others = this.#node.members().filter(({ name, status }) => status === 'alive' && !peers.has(name))
+      for (const { name } of sampleItems(others, count, Math.random)) invite(name)
+    }
+    this.#inviting = setInterval(() => inviteSome(1), INVITE_INTERVAL_MS).unref()
+    this.#node.on('join', ({ name }) => {
+      if (Math.random() * this.#node.members().length < FANOUT) invite(name)
+    })
+    inviteSome(FANOUT)
+  }
+
+  #report(action: string, error: unknown): void {
+    const { code = 'ERR_INTERNAL' } = error as Partial<NodeWarning>
+    if (code !== 'ERR_CLOSED') this.#warn({ code, message: `external nodes: could not ${action}: ${errorMessage(error)}` })
+  }
+}
+
+function prefixOf(name: string): string {
+  return `${name}\n`
+}
+
+function nameOf(key: string): string {
+  return key.slice(0, key.indexOf('\n'))
+}
+
+/** Leaves out the parts that were added while another agent removed their node or service. */
+function readParts(store: ReplicatedStore<unknown>, name: string): ExternalParts {
+  const prefix = prefixOf(name)
+  const node = store.get(`${prefix}node`)?.value as ExternalParts['node']
+  const read = <T extends { id: string }>(kind: string): [string, T][] =>
+    node === undefined ? [] : [...store.entries(prefix + kind)].map(([, { value }]) => [(value as T).id, value as T])
+  const services = new Map(read<LocalService>('service/'))
+  const checks = read<ExternalCheck>('check/').filter(([, { serviceId }]) => serviceId === '' || services.has(serviceId))
+  return { node, services, checks: new Map(checks) }
+}
+
+function toRecords(name: string, { node, services, checks }: ExternalParts): Map<string, unknown> {
+  const records = new Map<string, unknown>()
+  if (node === undefined) return records
+  for (const [id, service] of services) records.set(`${prefixOf(name)}service/${id}`, service)
+  for (const [id, check] of checks)
+    if (check.serviceId === '' || services.has(check.serviceId)) records.set(`${prefixOf(name)}check/${id}`, check)
+  return records.set(`${prefixOf(name)}node`, node)
+}

@@ -1,0 +1,131 @@
+import { constants, open, readFile } from 'node:fs/promises'
+import { HearsayError } from 'hearsay'
+import { fileError, NODE_FILES, writeFileAtomically } from 'hearsay/internal'
+
+const RETRY_MS = 2000
+/** The file is rewritten when this many more bytes have been appended than it had before. */
+const SLACK_BYTES = 1 << 20
+
+/**
+ * A durable map, in a file with one JSON object of changes per line. `null` deletes a key. A crash can damage only the
+ * last line, which was not acknowledged. Changes that are made during a write share the next one.
+ */
+export class Journal {
+  readonly #path: string
+  readonly #records: Map<string, unknown>
+  readonly #onFailure: (error: HearsayError) => void
+  #changes = new Map<string, unknown>()
+  /** How much may still be appended. The first write, and one after a failure, replaces the file and its damaged tail. */
+  #spareBytes = 0
+  #latest: Promise<void> = Promise.resolve()
+  #isQueued = false
+  #retry: NodeJS.Timeout | undefined
+  #isClosed = false
+
+  constructor(path: string, records: Map<string, unknown>, onFailure: (error: HearsayError) => void) {
+    this.#path = path
+    this.#records = records
+    this.#onFailure = onFailure
+  }
+
+  /** Changes a record, or deletes it if the value is undefined. The changes of one callback are written atomically. */
+  set(key: string, value: unknown): void {
+    if (this.#isClosed || JSON.stringify(value) === JSON.stringify(this.#records.get(key))) return
+    if (value === undefined) this.#records.delete(key)
+    else this.#records.set(key, value)
+    this.#changes.set(key, value ?? null)
+    this.#queue()
+  }
+
+  /** Resolves when all changes are durable. @throws {HearsayError} `ERR_FILE` or `ERR_DISK_FULL` */
+  flushed(): Promise<void> {
+    if (this.#retry !== undefined) this.#queue()
+    return this.#latest
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.flushed().catch(() => {}) // reported through onFailure
+  }
+
+  #queue(): void {
+    if (this.#isQueued) return
+    this.#isQueued = true
+    const write = (): Promise<void> => this.#write()
+    this.#latest = this.#latest.then(write, write)
+    this.#latest.catch(this.#onFailure)
+  }
+
+  async #write(): Promise<void> {
+    clearTimeout(this.#retry)
+    this.#retry = undefined
+    this.#isQueued = false
+    const line = Buffer.from(toLine(this.#changes))
+    this.#changes = new Map()
+    this.#spareBytes -= line.length
+    try {
+      await (this.#spareBytes < 0 ? this.#rewrite() : this.#append(line))
+    } catch (cause) {
+      this.#spareBytes = 0
+      if (!this.#isClosed) this.#retry = setTimeout(() => this.#queue(), RETRY_MS)
+      const { code, message } = cause instanceof HearsayError ? cause : fileError(cause, this.#path)
+      const problem = `the change is in effect, but would not survive a restart, because it could not be saved: ${message}`
+      throw new HearsayError(code === 'ERR_DISK_FULL' ? code : 'ERR_FILE', problem, { cause })
+    }
+  }
+
+  async #append(line: Uint8Array): Promise<void> {
+    const file = await open(this.#path, constants.O_WRONLY | constants.O_APPEND)
+    try {
+      await file.appendFile(line)
+      await file.datasync()
+    } finally {
+      await file.close()
+    }
+  }
+
+  async #rewrite(): Promise<void> {
+    const records = [...this.#records]
+    let size = 0
+    await writeFileAtomically(NODE_FILES, this.#path, Date.now(), async (write) => {
+      for (let start = 0; start < records.length; start += 500) {
+        const lines = Buffer.from(records.slice(start, start + 500).map((record) => toLine([record])).join(''))
+        size += lines.length
+        await write(lines)
+      }
+    })
+    this.#spareBytes = size + SLACK_BYTES
+  }
+}
+
+function toLine(changes: Iterable<readonly [string, unknown]>): string {
+  return `${JSON.stringify(Object.fromEntries(changes))}\n`
+}
+
+/** Returns the records in a {@link Journal}'s file, which need not exist. @throws {HearsayError} `ERR_CORRUPT`, `ERR_FILE` */
+export async function readJournal(path: string): Promise<Map<string, unknown>> {
+  const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return ''
+    throw fileError(error, path)
+  })
+  const records = new Map<string, unknown>()
+  const lines = text.trimEnd().split('\n')
+  for (const [index, line] of lines.entries()) {
+    const changes = parseLine(line)
+    if (changes === undefined && index < lines.length - 1)
+      throw new HearsayError('ERR_CORRUPT', `line ${index + 1} of ${path} is damaged: remove that line, or the file`)
+    for (const [key, value] of changes ?? []) {
+      if (value === null) records.delete(key)
+      else records.set(key, value)
+    }
+  }
+  return records
+}
+
+function parseLine(line: string): [string, unknown][] | undefined {
+  try {
+    return Object.entries(JSON.parse(line) as object)
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,72 @@
+import { type IncomingMessage, request } from 'node:http'
+import { request as requestTls } from 'node:https'
+import type { Check } from '../definitions.ts'
+import { type CheckResult, failure, MAX_OUTPUT_BYTES, socketOptions } from './probe.ts'
+
+const MAX_REDIRECTS = 10
+const REDIRECTS = [301, 302, 303, 307, 308]
+/** Firewalls and log filters recognize checks by this user agent. */
+const DEFAULT_HEADERS = { 'user-agent': 'Consul Health Check', accept: 'text/plain, text/*, */*' }
+
+/** One request in a chain of redirects. */
+interface Hop {
+  readonly url: URL
+  readonly method: string
+  readonly body: string | undefined
+}
+
+/** Requests a URL. The status code decides the result, and only the beginning of the body is read. */
+export async function probeHttp(check: Check, signal: AbortSignal): Promise<CheckResult> {
+  const { http = '', method = 'GET', body } = check
+  const what = `HTTP ${method} ${http.replace(/^(\w+:\/\/[^:/]*):[^/]*@/, '$1:***@')}`
+  try {
+    const response = await follow(check, { url: new URL(http), method, body }, signal)
+    const { statusCode: code = 0, statusMessage } = response
+    const status = code >= 200 && code < 300 ? 'passing' : code === 429 ? 'warning' : 'critical'
+    return { status, output: `${what}: ${code} ${statusMessage} Output: ${await readBeginning(response)}` }
+  } catch (error) {
+    return failure(what, error, signal)
+  }
+}
+
+async function follow(check: Check, first: Hop, signal: AbortSignal): Promise<IncomingMessage> {
+  for (let hop = first, redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
+    const response = await send(check, hop, hop.url.origin === first.url.origin, signal)
+    const { statusCode = 0, headers } = response
+    if (check.disableRedirects || headers.location === undefined || !REDIRECTS.includes(statusCode)) return response
+    response.destroy()
+    const url = new URL(headers.location, hop.url)
+    hop = statusCode >= 307 || hop.method === 'HEAD' ? { ...hop, url } : { url, method: 'GET', body: undefined }
+  }
+  throw new Error(`stopped after ${MAX_REDIRECTS} redirects`)
+}
+
+/** The check's headers may hold credentials, so they are not sent to another origin. */
+function send(check: Check, hop: Hop, isSameOrigin: boolean, signal: AbortSignal): Promise<IncomingMessage> {
+  const { url, method, body } = hop
+  const own = Object.entries((isSameOrigin && check.headers) || {})
+  const headers = { ...DEFAULT_HEADERS, ...Object.fromEntries(own.map(([name, values]) => [name, values.join(', ')])) }
+  const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }
+  const options = { ...socketOptions(check, url.hostname.replaceAll(/[[\]]/g, '')), method, signal, agent: false }
+  return new Promise((resolve, reject) => {
+    const outgoing = (url.protocol === 'https:' ? requestTls : request)(url, { ...options, headers: { ...headers, ...length } }, resolve)
+    let interim = 0
+    outgoing.on('information', () => ++interim > 5 && outgoing.destroy(new Error('too many 1xx responses')))
+    outgoing.on('error', reject)
+    outgoing.on('close', () => reject(new Error('the connection was closed without a response')))
+    outgoing.end(body)
+  })
+}
+
+async function readBeginning(response: IncomingMessage): Promise<string> {
+  let body = Buffer.alloc(0)
+  try {
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      body = Buffer.concat([body, chunk.subarray(0, MAX_OUTPUT_BYTES)])
+      if (body.length >= MAX_OUTPUT_BYTES) break // closes the connection
+    }
+    return body.toString()
+  } catch {
+    return `${body.toString()} ... (the body did not end)`
+  }
+}

@@ -1,0 +1,54 @@
+import { lookup, type LookupAddress } from 'node:dns'
+import { isIP, type LookupFunction } from 'node:net'
+import type { HealthStatus } from 'hearsay/plugins'
+import type { Check } from '../definitions.ts'
+
+/** The result of one run of a check. */
+export interface CheckResult {
+  readonly status: HealthStatus
+  readonly output: string
+}
+
+/** Runs a check once. It must settle promptly, and release its sockets, when the signal aborts. */
+export type Probe = (check: Check, signal: AbortSignal) => Promise<CheckResult>
+
+/** The most output that a check keeps, in bytes. */
+export const MAX_OUTPUT_BYTES = 4096
+
+/** Shortens a text to a number of UTF-8 bytes, and marks the cut. */
+export function truncate(text: string, maxBytes: number): string {
+  if (Buffer.byteLength(text) <= maxBytes) return text
+  const mark = maxBytes > 32 ? ' ... (truncated)' : ''
+  const { read } = new TextEncoder().encodeInto(text, new Uint8Array(maxBytes - mark.length))
+  return Buffer.from(text.slice(0, read) + mark).toString() // a copy, which does not retain the long text
+}
+
+/** Returns a critical result that says why a probe failed, or that it timed out. */
+export function failure(what: string, error: unknown, signal: AbortSignal): CheckResult {
+  const cause: unknown = signal.aborted ? signal.reason : error
+  const errors: unknown[] = cause instanceof AggregateError ? cause.errors : [cause]
+  const reasons = errors.map((each) => (each instanceof Error ? each.message : String(each)))
+  return { status: 'critical', output: `${what}: ${reasons.join('; ')}` }
+}
+
+const lookups = new Map<string, Promise<LookupAddress[]>>()
+
+/** A lookup cannot be cancelled, so probes share it. Otherwise lookups would pile up while the name server hangs. */
+const sharedLookup: LookupFunction = (host, _options, callback) => {
+  const pending =
+    lookups.get(host) ??
+    new Promise<LookupAddress[]>((resolve, reject) => {
+      lookup(host, { all: true }, (error, addresses) => (error ? reject(error) : resolve(addresses)))
+    }).finally(() => lookups.delete(host))
+  lookups.set(host, pending)
+  pending.then(
+    (addresses) => callback(null, addresses),
+    (error: Error) => callback(error, []),
+  )
+}
+
+/** Returns the options for `net.connect()` and `tls.connect()`. All addresses of a host name are tried. */
+export function socketOptions({ tlsServerName, tlsSkipVerify }: Check, host: string): object {
+  const servername = tlsServerName || (isIP(host) === 0 ? host : '')
+  return { autoSelectFamily: true, lookup: sharedLookup, servername, rejectUnauthorized: !tlsSkipVerify }
+}

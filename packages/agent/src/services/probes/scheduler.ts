@@ -1,0 +1,87 @@
+import { formatGoDuration } from '../../consul/go-duration.ts'
+import { setDeadline } from '../deadline.ts'
+import type { Check } from '../definitions.ts'
+import { type CheckResult, failure, type Probe } from './probe.ts'
+
+const MIN_INTERVAL_MS = 100
+/** How many probes start before the event loop turns to the node's packets and timers. */
+const STARTS_PER_TURN = 8
+
+/** Each probe's modules are loaded on first use. */
+const PROBES: Partial<Record<Check['type'], () => Promise<Probe>>> = {
+  http: async () => (await import('./http.ts')).probeHttp,
+  tcp: async () => (await import('./tcp.ts')).probeTcp,
+  grpc: async () => (await import('./grpc.ts')).probeGrpc,
+  script: async () => (await import('./script.ts')).probeScript,
+}
+
+/**
+ * Runs probes periodically. A check has at most one run in progress, and a target that hangs delays no other check. If
+ * the CPU cannot keep up, the intervals stretch.
+ */
+export class ProbeScheduler {
+  readonly #due = new Set<() => void>()
+  readonly #running = new Set<Promise<unknown>>()
+  readonly #loaded = new Map<string, Promise<Probe>>()
+  #isTurnPending = false
+
+  /** Starts a check at a random time within `staggerMs`. @returns A function that stops it. */
+  start(check: Check, staggerMs: number, onResult: (result: CheckResult) => void): () => void {
+    const intervalMs = Math.max(MIN_INTERVAL_MS, check.intervalMs ?? 0)
+    let controller: AbortController | undefined
+    let isStopped = false
+    const run = (): void => {
+      controller = new AbortController()
+      const running = this.#run(check, controller).then((result) => {
+        this.#running.delete(running)
+        if (isStopped) return
+        cancel = setDeadline(intervalMs, () => this.#enqueue(run))
+        onResult(result)
+      })
+      this.#running.add(running)
+    }
+    let cancel = setDeadline(Math.random() * Math.min(intervalMs, staggerMs), () => this.#enqueue(run))
+    return () => {
+      isStopped = true
+      cancel()
+      this.#due.delete(run)
+      controller?.abort()
+    }
+  }
+
+  /** Resolves when the current runs have ended, and their programs have exited. */
+  async idle(): Promise<void> {
+    await Promise.all(this.#running)
+  }
+
+  async #run(check: Check, controller: AbortController): Promise<CheckResult> {
+    const timeoutMs = check.timeoutMs || (check.type === 'script' ? 30_000 : 10_000)
+    const cancel = setDeadline(timeoutMs, () => controller.abort(`timed out after ${formatGoDuration(timeoutMs)}`))
+    try {
+      const probe = this.#loaded.get(check.type) ?? (PROBES[check.type] as () => Promise<Probe>)()
+      const run = await probe
+      this.#loaded.set(check.type, probe)
+      return await run(check, controller.signal)
+    } catch (error) {
+      return failure(`${check.type} check`, error, controller.signal)
+    } finally {
+      cancel()
+    }
+  }
+
+  #enqueue(run: () => void): void {
+    this.#due.add(run)
+    if (!this.#isTurnPending) setImmediate(() => this.#turn())
+    this.#isTurnPending = true
+  }
+
+  #turn(): void {
+    let starts = 0
+    for (const run of this.#due) {
+      if (++starts > STARTS_PER_TURN) return void setImmediate(() => this.#turn())
+      this.#due.delete(run)
+      run()
+    }
+    this.#isTurnPending = false
+  }
+}

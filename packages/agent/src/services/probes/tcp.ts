@@ -1,0 +1,37 @@
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
+import { type Check, splitTarget } from '../definitions.ts'
+import { type CheckResult, failure, socketOptions } from './probe.ts'
+
+/** Passes if a connection is accepted. */
+export async function probeTcp(check: Check, signal: AbortSignal): Promise<CheckResult> {
+  const what = `TCP${check.tcpUseTls ? '+TLS' : ''} connect ${check.tcp}`
+  try {
+    const socket = await openSocket(check, check.tcp as string, check.tcpUseTls && [], signal)
+    socket.destroy()
+    return { status: 'passing', output: `${what}: Success` }
+  } catch (error) {
+    return failure(what, error, signal)
+  }
+}
+
+/** Connects to `host:port`, with TLS if application protocols are given. */
+export async function openSocket(
+  check: Check,
+  target: string,
+  tlsProtocols: string[] | false | undefined,
+  signal: AbortSignal,
+): Promise<Socket> {
+  const { host, port } = splitTarget(target) as { host: string; port: number }
+  const options = { ...socketOptions(check, host), host, port }
+  const socket = tlsProtocols ? connectTls({ ...options, ALPNProtocols: tlsProtocols }) : connect(options)
+  socket.on('error', () => {})
+  try {
+    await once(socket, tlsProtocols ? 'secureConnect' : 'connect', { signal })
+    return socket
+  } catch (error) {
+    socket.destroy()
+    throw error
+  }
+}

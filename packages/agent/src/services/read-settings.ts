@@ -1,0 +1,22 @@
+import { errorMessage } from 'hearsay/internal/base'
+import { ConfigError } from '../config/config-error.ts'
+import type { SettingsMap } from '../config/values.ts'
+import type { ServiceOptions } from './api.ts'
+import { readCheck, readService } from './consul-format.ts'
+import { toCheck, toService } from './definitions.ts'
+
+/** Converts the settings `services` and `checks`, and validates each definition. @throws {ConfigError} */
+export function readDefinitions(settings: SettingsMap): Pick<ServiceOptions, 'services' | 'checks'> {
+  const read = <T>(key: string, convert: (json: unknown, source: 'file') => T, check: (definition: T) => unknown): T[] | undefined =>
+    (settings.get(key)?.value as readonly { json: string; origin: string }[] | undefined)?.map(({ json, origin }) => {
+      try {
+        const definition = convert(JSON.parse(json), 'file')
+        check(definition)
+        return definition
+      } catch (error) {
+        const problem = error instanceof SyntaxError ? 'must be a JSON object' : errorMessage(error)
+        throw new ConfigError(origin, problem.replace('Request decode failed: ', ''))
+      }
+    })
+  return { services: read('services', readService, toService), checks: read('checks', readCheck, toCheck) }
+}

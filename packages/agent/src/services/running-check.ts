@@ -1,0 +1,161 @@
+import type { Catalog, HealthCheck, HealthStatus } from 'hearsay/plugins'
+import { followAlias } from './alias.ts'
+import type { LocalCheck } from './api.ts'
+import { setDeadline } from './deadline.ts'
+import type { Check } from './definitions.ts'
+import { type CheckResult, MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
+import type { ProbeScheduler } from './probes/scheduler.ts'
+
+/** The state of a check that survives a restart. */
+export interface SavedState extends CheckResult {
+  /** When the TTL ends, in milliseconds since the Unix epoch. */
+  readonly expiresAt?: number | undefined
+}
+
+/** What a running check needs from its registry. */
+export interface CheckHost {
+  readonly nodeName: string
+  readonly catalog: Catalog
+  readonly scheduler: ProbeScheduler
+  readonly updateIntervalMs: number
+  mayRunScript(check: RunningCheck): boolean
+  publish(check: RunningCheck, previous: HealthStatus): void
+  deregisterService(check: RunningCheck): void
+}
+
+const MIN_DEREGISTER_MS = 60_000
+/** A saved status may be old, so it is verified within this time, whatever the interval. */
+const MAX_RESTORED_STAGGER_MS = 10_000
+
+/** The status of one check, and the timers that maintain it. */
+export class RunningCheck {
+  readonly definition: Check
+  /** Whether the check comes from the configuration, and not from a client. */
+  readonly isConfigured: boolean
+  readonly #host: CheckHost
+  readonly #isRestored: boolean
+  #latest: CheckResult
+  #published: CheckResult
+  #publishedAt = performance.now()
+  #expiresAt: number | undefined
+  /** Consecutive successes and failures. As in Consul, the first result of a new check meets any threshold. */
+  #successes: number
+  #failures: number
+  readonly #cancel: Partial<Record<'run' | 'ttl' | 'output' | 'deregister', (() => void) | undefined>> = {}
+
+  constructor(definition: Check, isConfigured: boolean, host: CheckHost, saved: SavedState | undefined) {
+    const { status = 'critical', output = '', expiresAt } = saved ?? (definition as Partial<SavedState>)
+    const hasExpired = definition.type === 'ttl' && status !== 'critical' && (expiresAt ?? Infinity) < Date.now()
+    this.definition = definition
+    this.isConfigured = isConfigured
+    this.#host = host
+    this.#isRestored = saved !== undefined
+    this.#latest = this.#published = hasExpired ? this.#expired(output) : { status, output }
+    this.#expiresAt = expiresAt
+    this.#successes = this.#failures = this.#isRestored ? 0 : Infinity
+  }
+
+  /** The check as the catalog has it. */
+  get published(): HealthCheck {
+    const { id, name, notes = '', type } = this.definition
+    return { id, name, notes, type, ...this.#published }
+  }
+
+  /** The check with its latest output. */
+  get local(): LocalCheck {
+    const { serviceId, intervalMs, timeoutMs } = this.definition
+    return { ...this.published, ...this.#latest, serviceId, intervalMs, timeoutMs }
+  }
+
+  get saved(): SavedState {
+    return { ...this.#published, expiresAt: this.#expiresAt }
+  }
+
+  start(): void {
+    const { definition } = this
+    const { type } = definition
+    const { scheduler, nodeName, catalog } = this.#host
+    const staggerMs = this.#isRestored ? MAX_RESTORED_STAGGER_MS : Infinity
+    this.#restartTimers()
+    if (type === 'alias') this.#cancel.run = followAlias(definition, nodeName, catalog, (result) => this.#set(result))
+    else if (type === 'script' && !this.#host.mayRunScript(this))
+      this.#set({ status: 'critical', output: 'Script checks are disabled on this agent' }, true)
+    else if (type !== 'ttl' && type !== 'maintenance')
+      this.#cancel.run = scheduler.start(definition, staggerMs, (result) => this.#count(result))
+  }
+
+  /** Restarts the TTL and the time until deregistration, because a client has registered the check again. */
+  renew(): void {
+    this.#expiresAt = undefined
+    this.#restartTimers()
+  }
+
+  /** Sets the status of a TTL check. */
+  heartbeat(result: CheckResult): void {
+    this.#expiresAt = undefined
+    this.#restartTtl()
+    this.#set(result)
+  }
+
+  stop(): void {
+    for (const cancel of Object.values(this.#cancel)) cancel?.()
+  }
+
+  #restartTimers(): void {
+    this.#restartTtl()
+    this.#restartDeregistration()
+  }
+
+  /** A restart grants a full TTL but keeps the saved deadline, so that repeated restarts do not keep a check passing. */
+  #restartTtl(): void {
+    const { ttlMs } = this.definition
+    this.#cancel.ttl?.()
+    this.#expiresAt = ttlMs ? (this.#expiresAt ?? Date.now() + ttlMs) : undefined
+    if (ttlMs) this.#cancel.ttl = setDeadline(ttlMs, () => this.#set(this.#expired(this.#latest.output), true))
+  }
+
+  #expired(output: string): CheckResult {
+    const text = output.startsWith('TTL expired') ? output : `TTL expired${output && ` (last output before timeout follows): ${output}`}`
+    return { status: 'critical', output: truncate(text, MAX_OUTPUT_BYTES) }
+  }
+
+  #restartDeregistration(): void {
+    const { deregisterCriticalServiceAfterMs: afterMs, serviceId } = this.definition
+    this.#cancel.deregister?.()
+    if (!afterMs || !serviceId || this.#latest.status !== 'critical') return
+    this.#cancel.deregister = setDeadline(Math.max(MIN_DEREGISTER_MS, afterMs), () => this.#host.deregisterService(this))
+  }
+
+  /** Applies the thresholds to the result of a probe. */
+  #count(result: CheckResult): void {
+    const { successBeforePassing = 1, failuresBeforeCritical = 1, failuresBeforeWarning } = this.definition
+    const hasFailed = result.status === 'critical'
+    this.#successes = hasFailed ? 0 : this.#successes + 1
+    this.#failures = hasFailed ? this.#failures + 1 : 0
+    const isDecided = hasFailed ? this.#failures >= failuresBeforeCritical : this.#successes >= successBeforePassing
+    if (isDecided || result.status === this.#latest.status) this.#set(result)
+    else if (hasFailed && this.#failures >= (failuresBeforeWarning || Infinity)) this.#set({ ...result, status: 'warning' })
+  }
+
+  /** Publishes a change of status at once, and a change of only the output at most once per update interval. */
+  #set({ status, output }: CheckResult, isUrgent = false): void {
+    const maxBytes = Math.min(this.definition.outputMaxSize || MAX_OUTPUT_BYTES, MAX_OUTPUT_BYTES)
+    const hasChanged = status !== this.#latest.status
+    this.#latest = { status, output: truncate(output, maxBytes) }
+    if (hasChanged) this.#restartDeregistration()
+    else if (this.#latest.output === this.#published.output) return
+    const isFirstOutput = this.definition.type !== 'ttl' && this.#published.output === ''
+    const waitMs = this.#publishedAt + this.#host.updateIntervalMs - performance.now()
+    if (hasChanged || isUrgent || isFirstOutput || waitMs <= 0) this.#publish()
+    else this.#cancel.output ??= setDeadline(waitMs, () => this.#publish())
+  }
+
+  #publish(): void {
+    const previous = this.#published.status
+    this.#cancel.output?.()
+    this.#cancel.output = undefined
+    this.#published = this.#latest
+    this.#publishedAt = performance.now()
+    this.#host.publish(this, previous)
+  }
+}
