@@ -6,6 +6,7 @@ import { LOG_FORMATS, type LogOptions } from '../log/agent-log.ts'
 import { LOG_LEVELS } from '../log/log-level.ts'
 import { COMPATIBLE_METRICS, type CompatibleMetrics } from '../metrics/agent-metrics.ts'
 import type { AgentOptions } from '../options.ts'
+import { readDefinitions } from '../services/read-settings.ts'
 import { ConfigError } from './config-error.ts'
 import { oneOf, listOf, settingValue } from './load-config.ts'
 import { readDns } from './read-dns.ts'
@@ -67,6 +68,10 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     stores: readStores(settings.get('stores')),
     strongStore: readStrongStore(settings),
     handlers: readHandlers(settings.get('handlers')),
+    ...readDefinitions(settings),
+    scriptChecks: oneOf(settings, 'scriptChecks', ['off', 'local', 'all']),
+    checkUpdateIntervalMs: readNumber(settings, 'checkUpdateIntervalMs'),
+    nodeMeta: settingValue(settings, 'nodeMeta'),
   }
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
 }

@@ -4,6 +4,7 @@ import { checkAccess } from '../access/agent-access.ts'
 import { dnsSettings } from '../dns/dns-options.ts'
 import type { LogOptions } from '../log/agent-log.ts'
 import { type AgentOptions, toNodeOptions } from '../options.ts'
+import { toDefinitions } from '../services/definitions.ts'
 import { agentOptions, logOptions } from './agent-options.ts'
 import { ConfigError } from './config-error.ts'
 import type { SettingsMap } from './values.ts'
@@ -39,5 +40,6 @@ function checkAgent(options: AgentOptions): void {
   checkOptions(toNodeOptions(options))
   checkAccess(options)
   dnsSettings(options.dns)
+  toDefinitions(options)
   for (const [name, store] of Object.entries(stores)) validateStoreOptions(name, store, partition)
 }

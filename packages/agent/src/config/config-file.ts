@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorMessage } from 'hearsay/internal/base'
-import { isMap, isScalar, isSeq, LineCounter, type Pair, parseDocument } from 'yaml'
+import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, type Pair, parseDocument } from 'yaml'
 import { ConfigError } from './config-error.ts'
 import { type Setting, SETTINGS } from './settings.ts'
 import {
@@ -21,26 +21,37 @@ const MAX_BYTES = 1 << 20
  * @throws {ConfigError} Naming the file, line and key.
  */
 export function readConfig(path: string): SettingsMap {
-  if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) return parseConfig(readText(path), path)
-  const files = readdirSync(path).filter((name) => /^[^.].*\.(?:ya?ml|json)$/.test(name))
-  return new Map(files.sort().flatMap((name) => [...parseConfig(readText(join(path, name)), join(path, name))]))
+  if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) return combine(parseConfig(readText(path), path))
+  const files = readdirSync(path).filter((name) => /^[^.].*\.(?:ya?ml|json|hcl)$/.test(name))
+  return combine(files.sort().flatMap((name) => parseConfig(readText(join(path, name)), join(path, name))))
 }
 
-function parseConfig(text: string, path: string): SettingsMap {
+function combine(pairs: readonly [string, SourcedValue][]): SettingsMap {
+  const settings = new Map(pairs)
+  for (const { key } of SETTINGS.filter(({ kind }) => kind === 'documents')) {
+    const all = pairs.flatMap(([name, sourced]) => (name === key ? [sourced] : []))
+    const value = all.flatMap((sourced) => sourced.value as readonly SettingEntry[])
+    if (all.length > 1) settings.set(key, { value, origin: all.map(({ origin }) => origin).join(', ') })
+  }
+  return settings
+}
+
+function parseConfig(text: string, path: string): [string, SourcedValue][] {
+  if (path.endsWith('.hcl')) throw new ConfigError(path, 'HCL is not supported: convert the file to JSON or YAML')
   const lines = new LineCounter()
   const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
   const [problem] = document.errors
   if (problem !== undefined) throw new ConfigError(`${path}:${lines.linePos(problem.pos[0]).line}`, problem.message)
-  if (document.contents === null) return new Map()
+  if (document.contents === null) return []
   if (!isMap(document.contents)) throw new ConfigError(`${path}:1`, 'must be a map of settings, as in "name: web-1"')
-  return new Map(document.contents.items.map((pair) => readPair(pair, path, lines)))
+  return document.contents.items.map((pair) => readPair(pair, path, lines, document))
 }
 
-function readPair({ key, value }: Pair, path: string, lines: LineCounter): [string, SourcedValue] {
+function readPair({ key, value }: Pair, path: string, lines: LineCounter, document: Document): [string, SourcedValue] {
   const name = keyName(key)
   const offset = (isScalar(key) ? key.range?.[0] : 0) ?? 0
   const origin = `${path}:${lines.linePos(offset).line}`
-  const setting = SETTINGS.find((candidate) => candidate.key === name)
+  const setting = SETTINGS.find((candidate) => candidate.key === name || (candidate.kind === 'documents' && candidate.flag === name))
   if (setting === undefined) {
     throw new ConfigError(
       origin,
@@ -50,7 +61,12 @@ function readPair({ key, value }: Pair, path: string, lines: LineCounter): [stri
       ),
     )
   }
-  return [name, { value: readValue(setting, value, origin), origin }]
+  if (setting.kind !== 'documents') return [name, { value: readValue(setting, value, origin), origin }]
+  const documents = (isSeq(value) ? value.items : [value]).filter(isNode).map((item) => ({
+    json: JSON.stringify(item.toJS(document)),
+    origin: `${path}:${lines.linePos(item.range?.[0] ?? offset).line}`,
+  }))
+  return [setting.key, { value: documents, origin }]
 }
 
 function readValue({ key, kind }: Setting, node: unknown, origin: string): SettingValue {
@@ -103,6 +119,7 @@ const EXPECTED = {
   list: 'a string or a list of strings',
   map: 'a map of keys to values',
   entries: 'a list of strings or of maps of settings',
+  documents: 'a map or a list of maps',
   sections: 'a map of names to maps of settings',
 } as const
 

@@ -64,7 +64,7 @@ function fromEnvironment(environment: ConfigSources['environment']): [string, So
 }
 
 function splitVariable({ kind }: Setting, text: string): readonly string[] {
-  if (kind === 'entries') return text.split('\n').filter((line) => line.trim() !== '') // entries may contain commas
+  if (kind === 'entries' || kind === 'documents') return text.split('\n').filter((line) => line.trim() !== '') // entries may contain commas
   return kind === 'text' || kind === 'switch' ? [text] : splitList(text)
 }
 

@@ -8,9 +8,10 @@ import { DEFAULT_DNS_ADDRESS, DEFAULT_HTTP_ADDRESS } from '../default-address.ts
  * - `map`: `key=value` pairs.
  * - `sections`: names, each of which may have its own settings in a file.
  * - `entries`: strings, each of which may be a map of settings in a file.
+ * - `documents`: JSON objects. In a directory, those of all files are combined, and the key may be singular.
  * - `switch`: a boolean.
  */
-export type SettingKind = 'text' | 'list' | 'map' | 'sections' | 'entries' | 'switch'
+export type SettingKind = 'text' | 'list' | 'map' | 'sections' | 'entries' | 'documents' | 'switch'
 
 /** An agent setting, which can be given as a flag, an environment variable or a key in a file. */
 export interface Setting {
@@ -222,6 +223,33 @@ export const SETTINGS: readonly Setting[] = [
     placeholder: 'EVENTS=COMMAND',
     help: 'run a program, without a shell, on member-join, member-failed, user:NAME, query:NAME…; repeatable',
   },
+  {
+    key: 'services',
+    flag: 'service',
+    kind: 'documents',
+    placeholder: 'JSON',
+    help: 'register a service and its checks, defined as in Consul; repeatable',
+  },
+  {
+    key: 'checks',
+    flag: 'check',
+    kind: 'documents',
+    placeholder: 'JSON',
+    help: 'register a health check, defined as in Consul; repeatable',
+  },
+  {
+    key: 'scriptChecks',
+    kind: 'text',
+    placeholder: 'WHICH',
+    help: 'checks that may run programs: off (default), local for those in the configuration, or all',
+  },
+  {
+    key: 'checkUpdateIntervalMs',
+    kind: 'text',
+    placeholder: 'MS',
+    help: 'how often the output of a check is published while its status is unchanged (default 5m)',
+  },
+  { key: 'nodeMeta', kind: 'map', placeholder: 'KEY=VALUE', help: 'metadata of this node in the catalog; repeatable' },
   {
     key: 'maxDatagramBytes',
     kind: 'text',

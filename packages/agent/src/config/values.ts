@@ -17,7 +17,7 @@ export type Sections = Readonly<Record<string, Section>>
 /** The settings of one section. */
 export type Section = Readonly<Record<string, string | Readonly<Record<string, string>>>>
 
-/** An item of an `entries` setting: a string, or a map of settings. */
+/** An item of an `entries` setting: a string, or a map of settings. That of a `documents` setting is `{ json, origin }`. */
 export type SettingEntry = string | Readonly<Record<string, string | readonly string[]>>
 
 /** A setting's value with its origin: a flag, an environment variable, or `file:line`. */
@@ -32,6 +32,7 @@ export type SettingsMap = ReadonlyMap<string, SourcedValue>
 /** Parses the values of a flag or an environment variable. @throws {ConfigError} */
 export function parseValue({ kind }: Setting, texts: readonly string[], origin: string): SettingValue {
   if (kind === 'list' || kind === 'entries') return texts
+  if (kind === 'documents') return texts.map((json) => ({ json, origin }))
   if (kind === 'map') return Object.fromEntries(texts.map((text) => parsePair(text, origin)))
   if (kind === 'sections') return Object.fromEntries(texts.map((name) => [name, {}]))
   const last = texts.at(-1) ?? ''

@@ -21,6 +21,7 @@ const OPEN_METHOD = 'hearsay.external-nodes.open'
 const INVITE_INTERVAL_MS = 2000
 const FANOUT = 8
 const SYNC_TIMEOUT_MS = 5000
+const PEER_TIMEOUT_MS = 2000
 
 /**
  * The nodes of `/v1/catalog/register`. They are kept in a replicated store, and every agent lists all of them. An agent
@@ -40,7 +41,12 @@ export class ExternalNodes {
     this.#catalog = catalog
     this.#folder = folder
     this.#warn = warn
-    node.handle(OPEN_METHOD, () => void this.#open().catch((error: unknown) => this.#report('open their store', error)))
+    node.handle(OPEN_METHOD, async () => {
+      await this.#open().catch((error: unknown) => {
+        this.#report('open their store', error)
+        throw error
+      })
+    })
   }
 
   /** Lists the external nodes in the data directory. */
@@ -53,7 +59,7 @@ export class ExternalNodes {
   }
 
   /**
-   * Changes a node, and resolves when the change is durable on this agent.
+   * Changes a node, and resolves when the change is durable on this agent and, if one responds in time, on another.
    * @throws {HearsayError} `ERR_NOT_CAUGHT_UP`, and the errors of `catalog.registerNode()` and `store.batch()`.
    */
   async update(name: string, edit: (parts: ExternalParts) => void): Promise<void> {
@@ -61,6 +67,7 @@ export class ExternalNodes {
     await store.ready({ signal: AbortSignal.timeout(SYNC_TIMEOUT_MS) }).catch(() => {
       throw new HearsayError('ERR_NOT_CAUGHT_UP', 'this agent has not yet received the external nodes: try again')
     })
+    const replicas = this.#peers().length > 0 || (await this.#inviteSome(FANOUT)) ? 2 : 1
     const before = new Map([...store.entries(prefixOf(name))].map(([key, { text }]) => [key, text]))
     const parts = readParts(store, name)
     edit(parts)
@@ -70,8 +77,9 @@ export class ExternalNodes {
       .map((key) => ({ key, value: after.get(key) }))
       .filter(({ key, value }) => JSON.stringify(value) !== before.get(key))
     try {
-      if (writes.length > 0) await store.batch(writes)
+      if (writes.length > 0) await store.batch(writes, { replicas, timeoutMs: PEER_TIMEOUT_MS })
     } catch (error) {
+      if ((error as HearsayError).code === 'ERR_TIMEOUT') return this.#report(`copy "${name}" to a peer yet`, error)
       this.#refresh(store, name)
       throw error
     }
@@ -122,20 +130,31 @@ export class ExternalNodes {
 
   /** Invitations spread like a rumor. New members are invited at once, and the periodic ones make up for any loss. */
   #startInviting(store: ReplicatedStore<unknown>): void {
-    const invite = (name: string): void => {
-      if (store.isClosed || store.size === 0 || name === this.#node.name) return
-      this.#node.request(name, OPEN_METHOD).catch(() => {}) // the member need not be an agent
-    }
-    const inviteSome = (count: number): void => {
-      const peers = new Set([this.#node.name, ...(this.#node.stores().find(({ name }) => name === STORE)?.peers ?? [])])
-      const others = this.#node.members().filter(({ name, status }) => status === 'alive' && !peers.has(name))
-      for (const { name } of sampleItems(others, count, Math.random)) invite(name)
-    }
-    this.#inviting = setInterval(() => inviteSome(1), INVITE_INTERVAL_MS).unref()
+    const hasRecords = (): boolean => !store.isClosed && store.size > 0
+    this.#inviting = setInterval(() => hasRecords() && void this.#inviteSome(1), INVITE_INTERVAL_MS).unref()
     this.#node.on('join', ({ name }) => {
-      if (Math.random() * this.#node.members().length < FANOUT) invite(name)
+      if (hasRecords() && Math.random() * this.#node.members().length < FANOUT) void this.#invite(name)
     })
-    inviteSome(FANOUT)
+    void this.#inviteSome(FANOUT)
+  }
+
+  /** Invites random members that are not known to have the store open. Returns whether one accepted. */
+  #inviteSome(count: number): Promise<boolean> {
+    const peers = new Set([this.#node.name, ...this.#peers()])
+    const others = this.#node.members().filter(({ name, status }) => status === 'alive' && !peers.has(name))
+    const invitations = sampleItems(others, count, Math.random).map(({ name }) => this.#invite(name))
+    return Promise.all(invitations).then((accepted) => accepted.includes(true))
+  }
+
+  #invite(member: string): Promise<boolean> {
+    return this.#node.request(member, OPEN_METHOD, '', { timeoutMs: PEER_TIMEOUT_MS }).then(
+      () => true,
+      () => false, // the member need not be an agent
+    )
+  }
+
+  #peers(): readonly string[] {
+    return this.#node.stores().find(({ name }) => name === STORE)?.peers ?? []
   }
 
   #report(action: string, error: unknown): void {

@@ -45,7 +45,9 @@ async function loadValid(flags: CollectedFlags, file: string | undefined): Promi
   }
 }
 
-function redact(key: string, value: SettingValue, { handlers = [], tags = {} }: AgentOptions): unknown {
+function redact(key: string, value: SettingValue, options: AgentOptions): unknown {
+  const { handlers = [], tags = {} } = options
+  if (key === 'services' || key === 'checks') return options[key]?.map(({ id, name }) => id ?? name) // checks hold secrets
   if (key === 'key') return HIDDEN
   if (key === 'tags') return redactTags(tags)
   if (key === 'join') return (value as readonly string[]).map(redactSeed)
