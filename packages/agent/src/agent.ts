@@ -33,6 +33,8 @@ import { type AgentNode, type AgentOptions, toNodeOptions, type ReloadResult } f
 import { Readiness } from './readiness.ts'
 import { RecentWarnings } from './recent-warnings.ts'
 import { strongStorePlugins } from './strong/options.ts'
+import type { AgentServices } from './services/agent-services.ts'
+import { loadServices, type SavedServices, ServiceFeature } from './services/service-feature.ts'
 import { VERSION } from './version.ts'
 
 export type { AgentNode, AgentOptions, ReloadResult }
@@ -57,6 +59,7 @@ export class Agent implements AsyncDisposable {
   readonly #readiness: Readiness
   readonly #metrics: AgentMetrics
   readonly #stores: AgentStores
+  readonly #services: ServiceFeature
   readonly #warnings: RecentWarnings
   readonly #handlers: EventHandlers
   readonly #startedAt: number = performance.now()
@@ -67,7 +70,7 @@ export class Agent implements AsyncDisposable {
   #leaving: Promise<LeaveResult> | undefined
 
   /** @internal Use `createAgent()`. */
-  constructor(options: AgentOptions, node: AgentNode, log: RecentLog) {
+  constructor(options: AgentOptions, node: AgentNode, log: RecentLog, saved: SavedServices) {
     this.#options = options
     this.node = node
     this.strongStore = (node as { readonly strongStore?: StrongStore }).strongStore
@@ -77,6 +80,7 @@ export class Agent implements AsyncDisposable {
     })
     this.#stores = new AgentStores(node, options.dataDir, options.stores ?? {})
     this.#warnings = new RecentWarnings(node)
+    this.#services = new ServiceFeature(node, options, saved, log, (warning) => this.#warnings.add(warning))
     this.#handlers = this.#createHandlers()
     this.#readiness = new Readiness(node)
     this.#dns = new DnsServer({ catalog: node.catalog, nodeName: node.name }, dnsSettings(options.dns), options.logger)
@@ -103,9 +107,15 @@ export class Agent implements AsyncDisposable {
   /** @internal */
   async start(): Promise<void> {
     this.#handlers.start()
+    await this.#services.start() // first, so that the node announces its services with its first message
     await this.#stores.openAtStartup()
     await this.#servers.listen()
     await this.#dns.listen()
+  }
+
+  /** The services and health checks of this agent. */
+  get services(): AgentServices {
+    return this.#services.local
   }
 
   /** The `host:port` of the HTTP API, or undefined if it is disabled. */
@@ -217,7 +227,7 @@ export class Agent implements AsyncDisposable {
    * const { applied, needRestart } = await agent.reload()
    */
   async reload(): Promise<ReloadResult> {
-    if (this.#options.reload !== undefined) return this.#options.reload(this.node)
+    if (this.#options.reload !== undefined) return this.#options.reload(this.node, this.services)
     throw new HearsayError(
       'ERR_UNSUPPORTED',
       'this agent has no configuration to reload: it was created without the "reload" option',
@@ -240,11 +250,15 @@ export class Agent implements AsyncDisposable {
   /**
    * Hands the agent's data over to its peers, leaves the cluster gracefully, then stops the agent.
    *
+   * @param options - With `restart: true`, the agent's services stay listed for `restartGraceMs`, instead of being removed.
    * @returns The state that no peer confirmed within `leaveTimeoutMs`, as `node.leave()` does. It is also logged.
    * @example
-   * process.once('SIGTERM', () => void agent.leave())
+   * process.once('SIGTERM', () => void agent.leave({ restart: true }))
    */
-  async leave(): Promise<LeaveResult> {
+  async leave(options: { readonly restart?: boolean | undefined } = {}): Promise<LeaveResult> {
+    checkOptionTypes(options, { restart: ['boolean'] })
+    if (options.restart === true && this.#leaving === undefined && this.#closing === undefined)
+      this.node.catalog.announceRestart()
     const result = await this.#leave()
     await this.close()
     return result
@@ -269,6 +283,7 @@ export class Agent implements AsyncDisposable {
   /** Adds the routes of each feature to the Consul-compatible API. */
   #addConsulRoutes(consul: ConsulApi): void {
     consul.router.add(refusalRoutes())
+    consul.router.add(this.#services.routes(consul.blocking))
   }
 
   #createHandlers(): EventHandlers {
@@ -317,7 +332,7 @@ export class Agent implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    await Promise.all([this.#servers.close(), this.#dns.close(), this.node.close(), this.#handlers.close()])
+    await Promise.all([this.#servers.close(), this.#dns.close(), this.node.close(), this.#handlers.close(), this.#services.close()])
     this.#stopLog.abort()
     this.#resolveClosed()
   }
@@ -361,9 +376,10 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   const plugins = [...strongStorePlugins(options.strongStore, dataDir), ...(options.plugins ?? [])]
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
+  const saved = await loadServices(options)
   const log = new RecentLog(logger)
   const node = await createNode({ ...toNodeOptions(options), plugins, snapshot, logger: log })
-  const agent = new Agent(options, node, log)
+  const agent = new Agent(options, node, log, saved)
   try {
     await agent.start()
   } catch (error) {

@@ -6,6 +6,8 @@ import type { DnsOptions } from './dns/dns-options.ts'
 import type { HandlerOptions } from './handlers/handler-options.ts'
 import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
 import type { StrongStoreOptions } from './strong/options.ts'
+import type { AgentServices } from './services/agent-services.ts'
+import type { ServiceOptions } from './services/api.ts'
 
 type AgentPlugins = readonly [ReturnType<typeof catalog>]
 
@@ -21,7 +23,7 @@ export interface ReloadResult {
 }
 
 /** Options for {@link createAgent}: all node options, plus the agent's servers, stores and event handlers. */
-export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'>, CatalogOptions {
+export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'>, CatalogOptions, ServiceOptions {
   /** Allows a non-loopback `bind` address without encryption, like the node option `insecure`. Default: `false`. */
   readonly insecureGossip?: boolean | undefined
   /** Serves the HTTP API without authentication, on any address. Ignored if `token` is set. Default: `false`. */
@@ -79,7 +81,7 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
   /** Programs to run on membership events, user events and queries. */
   readonly handlers?: readonly HandlerOptions[] | undefined
   /** The implementation of `agent.reload()`. Without it, `reload()` rejects with `ERR_UNSUPPORTED`. */
-  readonly reload?: ((node: HearsayNode) => Promise<ReloadResult>) | undefined
+  readonly reload?: ((node: HearsayNode, services: AgentServices) => Promise<ReloadResult>) | undefined
 }
 
 /** Returns the options without the agent-specific ones. */
@@ -105,6 +107,11 @@ export function toNodeOptions(options: AgentOptions): NodeOptions<AgentPlugins> 
     strongStore: _strongStore,
     leaveTimeoutMs: _leaveTimeoutMs,
     handlers: _handlers,
+    services: _services,
+    checks: _checks,
+    scriptChecks: _scriptChecks,
+    checkUpdateIntervalMs: _checkUpdateIntervalMs,
+    nodeMeta: _nodeMeta,
     reload: _reload,
     ...nodeOptions
   } = options

@@ -51,7 +51,9 @@ function readPair({ key, value }: Pair, path: string, lines: LineCounter, docume
   const name = keyName(key)
   const offset = (isScalar(key) ? key.range?.[0] : 0) ?? 0
   const origin = `${path}:${lines.linePos(offset).line}`
-  const setting = SETTINGS.find((candidate) => candidate.key === name || (candidate.kind === 'documents' && candidate.flag === name))
+  const setting = SETTINGS.find(
+    (candidate) => candidate.key === name || (candidate.kind === 'documents' && candidate.flag === name),
+  )
   if (setting === undefined) {
     throw new ConfigError(
       origin,

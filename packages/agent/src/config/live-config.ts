@@ -1,12 +1,13 @@
 import type { HearsayNode } from 'hearsay'
 import type { AdjustableLogger } from '../log/log-level.ts'
 import type { ReloadResult } from '../options.ts'
+import type { AgentServices } from '../services/agent-services.ts'
 import { checkConfig } from './check-config.ts'
 import { type ConfigSources, loadConfig, type LoadedConfig } from './load-config.ts'
 import type { SettingsMap } from './values.ts'
 
 /** The settings that can change without a restart. */
-const RELOADABLE: readonly string[] = ['tags', 'logLevel']
+const RELOADABLE: readonly string[] = ['tags', 'logLevel', 'services', 'checks', 'nodeMeta']
 
 /**
  * The configuration of a running agent, which can be reloaded from its sources.
@@ -14,7 +15,8 @@ const RELOADABLE: readonly string[] = ['tags', 'logLevel']
  * @example
  * const { config, settings } = await LiveConfig.load({ flags: {}, environment: process.env, file: 'hearsay.yaml' })
  * const logger = openLog(logOptions(settings))
- * const agent = await createAgent({ ...agentOptions(settings), logger, reload: (node) => config.reload(node, logger) })
+ * const reload: AgentOptions['reload'] = (node, services) => config.reload(node, logger, services)
+ * const agent = await createAgent({ ...agentOptions(settings), logger, reload })
  */
 export class LiveConfig {
   readonly #sources: ConfigSources
@@ -33,17 +35,20 @@ export class LiveConfig {
   }
 
   /**
-   * Reloads the configuration, and applies `tags` and `logLevel`. An invalid configuration changes nothing.
+   * Reloads the configuration, and applies `tags` and `logLevel` and, if `services` is given, `services`, `checks` and
+   * `nodeMeta`. An invalid configuration changes nothing.
    *
    * @throws {ConfigError} If the new configuration is invalid.
    * @throws {HearsayError} `ERR_CLOSED` if the node is closed.
    */
-  async reload(node: HearsayNode, logger: AdjustableLogger): Promise<ReloadResult> {
+  async reload(node: HearsayNode, logger: AdjustableLogger, services?: AgentServices): Promise<ReloadResult> {
     const { settings } = await loadConfig(this.#sources)
     const { options, log } = checkConfig(settings, 'the configuration')
     const changed = changedKeys(this.#running, settings)
     const applied = changed.filter((key) => RELOADABLE.includes(key))
-    if (applied.includes('tags')) node.setTags(options.tags ?? {}) // the only step that may fail, so it comes first
+    if (applied.includes('tags')) node.setTags(options.tags ?? {})
+    this.#running = withKeys(this.#running, settings, ['tags']) // the next step may exceed a limit of the catalog
+    await services?.configure(options)
     if (applied.includes('logLevel')) logger.level = log.level
     this.#running = withKeys(this.#running, settings, applied)
     return { applied, needRestart: changed.filter((key) => !RELOADABLE.includes(key)) }

@@ -17,7 +17,11 @@ type Health = keyof typeof HEALTH_CODES
 
 const SERVICE_SHAPE = {
   ...{ Kind: '', ID: '', Service: '', Tags: [''], Meta: { '*': '' }, Port: 0, Address: '', Datacenter: '' },
-  ...{ TaggedAddresses: { '*': { Address: '', Port: 0 } }, Weights: { Passing: 0, Warning: 0 }, EnableTagOverride: false },
+  ...{
+    TaggedAddresses: { '*': { Address: '', Port: 0 } },
+    Weights: { Passing: 0, Warning: 0 },
+    EnableTagOverride: false,
+  },
 }
 const CHECK_SHAPE = {
   ...{ Node: '', CheckID: '', Name: '', Status: '', Notes: '', Output: '', Type: '', Interval: '', Timeout: '' },
@@ -39,7 +43,11 @@ export class ServiceRoutes {
   }
 
   get routes(): ConsulRoute[] {
-    const get = (path: string, handle: ConsulRoute['handle']): ConsulRoute => ({ methods: ['GET'], path: `/v1/agent/${path}`, handle })
+    const get = (path: string, handle: ConsulRoute['handle']): ConsulRoute => ({
+      methods: ['GET'],
+      path: `/v1/agent/${path}`,
+      handle,
+    })
     const put = (path: string, change: (request: ConsulRequest) => Promise<unknown>): ConsulRoute => ({
       methods: ['PUT'],
       path: `/v1/agent/${path}`,
@@ -73,18 +81,32 @@ export class ServiceRoutes {
 
   async #listServices(request: ConsulRequest): Promise<ConsulResponse> {
     const visible = this.#services.list().filter(({ name }) => request.permissions.allows('service', name, 'read'))
-    const items = await applyFilter(request, visible.map((service) => this.#serviceJson(service)), SERVICE_SHAPE)
+    const items = await applyFilter(
+      request,
+      visible.map((service) => this.#serviceJson(service)),
+      SERVICE_SHAPE,
+    )
     return { json: Object.fromEntries(items.map((item) => [item.ID, item])) }
   }
 
   async #listChecks(request: ConsulRequest): Promise<ConsulResponse> {
-    const visible = this.#services.checks().filter((check) => request.permissions.allows(...this.#ownerOf(check.serviceId), 'read'))
-    const items = await applyFilter(request, visible.map((check) => this.#checkJson(check)), CHECK_SHAPE)
+    const visible = this.#services
+      .checks()
+      .filter((check) => request.permissions.allows(...this.#ownerOf(check.serviceId), 'read'))
+    const items = await applyFilter(
+      request,
+      visible.map((check) => this.#checkJson(check)),
+      CHECK_SHAPE,
+    )
     return { json: Object.fromEntries(items.map((item) => [item.CheckID, item])) }
   }
 
   async #showService(request: ConsulRequest): Promise<ConsulResponse> {
-    const hashOf = (service: unknown): string => createHash('sha256').update(JSON.stringify(service ?? null)).digest('hex').slice(0, 16)
+    const hashOf = (service: unknown): string =>
+      createHash('sha256')
+        .update(JSON.stringify(service ?? null))
+        .digest('hex')
+        .slice(0, 16)
     const find = (): LocalService => {
       const service = this.#services.get(request.rest)
       if (service === undefined) throw new ConsulError(404, `unknown service ID: ${request.rest}`)
@@ -92,7 +114,12 @@ export class ServiceRoutes {
       return service
     }
     const seen = request.query.get('hash')
-    if (seen) await this.#blocking.wait(request, () => hashOf(find()) !== seen, (wake) => this.#view.subscribe((changed) => changed.has(`node:${this.#node}`) && wake()))
+    if (seen)
+      await this.#blocking.wait(
+        request,
+        () => hashOf(find()) !== seen,
+        (wake) => this.#view.subscribe((changed) => changed.has(`node:${this.#node}`) && wake()),
+      )
     const hash = hashOf(find())
     return { headers: { 'X-Consul-ContentHash': hash }, json: { ...this.#serviceJson(find()), ContentHash: hash } }
   }
@@ -139,7 +166,10 @@ export class ServiceRoutes {
     if (serviceId !== undefined && this.#services.get(serviceId) === undefined)
       throw new ConsulError(404, `No service registered with ID "${serviceId}"`)
     this.#requireWrite(request, serviceId ?? '')
-    return this.#services.setMaintenance(/^[1t]/i.test(enable), { serviceId, reason: request.query.get('reason') ?? '' })
+    return this.#services.setMaintenance(/^[1t]/i.test(enable), {
+      serviceId,
+      reason: request.query.get('reason') ?? '',
+    })
   }
 
   #registerCheck(request: ConsulRequest): Promise<void> {
@@ -181,12 +211,18 @@ export class ServiceRoutes {
   #healthJson(service: LocalService): { AggregatedStatus: Health; Service: object; Checks: object[] } {
     const checks = [...this.#services.checks(service.id), ...this.#services.checks('')]
     const status = worstOf(checks.map((check) => (isMaintenance(check.id) ? 'maintenance' : check.status)))
-    return { AggregatedStatus: status, Service: this.#serviceJson(service), Checks: checks.map((check) => this.#checkJson(check)) }
+    return {
+      AggregatedStatus: status,
+      Service: this.#serviceJson(service),
+      Checks: checks.map((check) => this.#checkJson(check)),
+    }
   }
 
   #serviceJson(service: LocalService): { ID: string; [field: string]: unknown } {
     const { id, name, tags, meta, port, address, weights, enableTagOverride } = service
-    const tagged = Object.entries(service.taggedAddresses).map(([key, each]) => [key, { Address: each.address, Port: each.port }] as const)
+    const tagged = Object.entries(service.taggedAddresses).map(
+      ([key, each]) => [key, { Address: each.address, Port: each.port }] as const,
+    )
     return {
       ...{ ID: id, Service: name, Tags: tags, Meta: meta, Port: port, Address: address },
       ...(tagged.length > 0 && { TaggedAddresses: Object.fromEntries(tagged) }),

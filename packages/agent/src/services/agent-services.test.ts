@@ -1,4 +1,13 @@
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { NodeWarning } from 'hearsay'
@@ -25,12 +34,18 @@ async function start(options: ServiceOptions = {}) {
   const warnings: NodeWarning[] = []
   const log = { debug() {}, info() {}, warn() {}, error() {} }
   const saved = { path, records: await readJournal(path) }
-  const services = new AgentServices({ nodeName: 'n1', catalog: node.catalog, options, log, saved, warn: (each) => warnings.push(each) })
+  const services = new AgentServices({
+    nodeName: 'n1',
+    catalog: node.catalog,
+    options,
+    log,
+    saved,
+    warn: (each) => warnings.push(each),
+  })
   const { view } = node.catalog
   const history: string[] = []
   view.subscribe((changed) => changed.has('service:web') && history.push(view.instances('web')[0]?.status ?? 'gone'))
   services.restore('')
-  services.startSaving()
   const own = folder
   onTestFinished(() => services.close().then(() => rmSync(own, { recursive: true, force: true })))
   return { services, view, history, warnings, path, web: () => view.instances('web')[0] }
@@ -48,7 +63,9 @@ describe('TTL checks', () => {
       expect(web()?.status).toBe('passing')
     }
     vi.advanceTimersByTime(1)
-    expect(web()?.checks).toMatchObject([{ status: 'critical', output: 'TTL expired (last output before timeout follows): ok' }])
+    expect(web()?.checks).toMatchObject([
+      { status: 'critical', output: 'TTL expired (last output before timeout follows): ok' },
+    ])
   })
 
   it('may last longer than a timer', async () => {
@@ -60,7 +77,9 @@ describe('TTL checks', () => {
   })
 
   it('accept a heartbeat that arrived while the agent was paused', async () => {
-    const { services, history } = await start({ services: [{ name: 'web', checks: [{ ttlMs: 1000, status: 'passing' }] }] })
+    const { services, history } = await start({
+      services: [{ name: 'web', checks: [{ ttlMs: 1000, status: 'passing' }] }],
+    })
     const paused = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 30_000)
     vi.advanceTimersByTime(1000)
     paused.mockRestore()
@@ -93,7 +112,9 @@ describe('publishing', () => {
     const { services, web } = await start({ services: [WEB] })
     const before = web()
     const tags = Array.from({ length: 400 }, (_, index) => String(index).padEnd(200))
-    await expect(services.register({ name: 'web', tags })).rejects.toMatchObject({ code: expect.stringMatching(/TOO_LARGE|BAD_OPTION/) })
+    await expect(services.register({ name: 'web', tags })).rejects.toMatchObject({
+      code: expect.stringMatching(/TOO_LARGE|BAD_OPTION/),
+    })
     expect([services.get('web')?.tags, services.checks().length]).toEqual([[], 1])
     expect(web()).toBe(before)
   })
@@ -156,8 +177,12 @@ describe('alias checks', () => {
       return `${web()?.status}: ${web()?.checks[0]?.output}`
     }
     expect(await after(undefined)).toBe('critical: Service db could not be found on node n1')
-    expect(await after(services.register({ name: 'db', checks: [{ name: 'up', ttlMs: 9000, status: 'passing' }] }))).toBe('passing: All checks passing.')
-    expect(await after(services.updateCheck('service:db', 'warning', 'slow'))).toBe('warning: Aliased check "up" failing: slow')
+    expect(
+      await after(services.register({ name: 'db', checks: [{ name: 'up', ttlMs: 9000, status: 'passing' }] })),
+    ).toBe('passing: All checks passing.')
+    expect(await after(services.updateCheck('service:db', 'warning', 'slow'))).toBe(
+      'warning: Aliased check "up" failing: slow',
+    )
     expect(await after(services.deregister('db'))).toMatch(/^critical/)
   })
 
@@ -199,7 +224,9 @@ describe('a restart', () => {
     await first.services.register({ name: 'web', checks: [{ args: ['true'], intervalMs: 1000, status: 'passing' }] })
     const { web, services } = await start({ scriptChecks: 'local' })
     expect(web()?.checks).toMatchObject([{ status: 'critical', output: 'Script checks are disabled on this agent' }])
-    await expect(services.registerCheck({ name: 'x', args: ['true'], intervalMs: 1 })).rejects.toMatchObject({ code: 'ERR_UNSUPPORTED' })
+    await expect(services.registerCheck({ name: 'x', args: ['true'], intervalMs: 1 })).rejects.toMatchObject({
+      code: 'ERR_UNSUPPORTED',
+    })
   })
 
   it('ignores a torn last line, and refuses a file that is damaged elsewhere', async () => {
@@ -213,9 +240,15 @@ describe('a restart', () => {
   })
 
   it('keeps the file small', async () => {
-    const { services, path } = await start({ checks: Array.from({ length: 50 }, (_, index) => ({ name: `c${index}`, ttlMs: 1000 })) })
+    const { services, path } = await start({
+      checks: Array.from({ length: 50 }, (_, index) => ({ name: `c${index}`, ttlMs: 1000 })),
+    })
     for (let round = 0; round < 20; round++)
-      await Promise.all(services.checks().map(({ id }) => services.updateCheck(id, round % 2 ? 'passing' : 'warning', 'x'.repeat(4000))))
+      await Promise.all(
+        services
+          .checks()
+          .map(({ id }) => services.updateCheck(id, round % 2 ? 'passing' : 'warning', 'x'.repeat(4000))),
+      )
     expect(statSync(path).size).toBeLessThan(2_000_000)
     expect((await start({ checks: [{ name: 'c7', ttlMs: 1000 }] })).services.check('c7')?.status).toBe('passing')
   })
@@ -229,7 +262,9 @@ describe('a restart', () => {
       await expect(services.register({ name: 'b' })).rejects.toThrow(/would not survive a restart/)
     expect(warnings[0]?.code).toBe('ERR_FILE')
     rmSync(path, { recursive: true })
-    await vi.waitFor(async () => expect([...(await readJournal(path)).keys()]).toEqual(['service/a', 'service/b']), { timeout: 30_000 })
+    await vi.waitFor(async () => expect([...(await readJournal(path)).keys()]).toEqual(['service/a', 'service/b']), {
+      timeout: 30_000,
+    })
   })
 })
 
@@ -238,16 +273,32 @@ describe('bad arguments', () => {
     ['no definition', (each) => each.register(undefined as never), /Missing service name/],
     ['a misspelled field', (each) => each.register({ name: 'a', prot: 1 } as never), /did you mean "port"/],
     ['a bad port', (each) => each.register({ name: 'a', port: 70_000 }), /port: must be at most 65535/],
-    ['two types', (each) => each.registerCheck({ name: 'a', tcp: 'a:1', http: 'http://a', intervalMs: 1 }), /both types/],
+    [
+      'two types',
+      (each) => each.registerCheck({ name: 'a', tcp: 'a:1', http: 'http://a', intervalMs: 1 }),
+      /both types/,
+    ],
     ['a bad URL', (each) => each.registerCheck({ name: 'a', http: 'file:///etc/passwd', intervalMs: 1 }), /URL/],
-    ['a bad header', (each) => each.registerCheck({ name: 'a', http: 'http://a', headers: { a: ['\r\n'] }, intervalMs: 1 }), /header/],
+    [
+      'a bad header',
+      (each) => each.registerCheck({ name: 'a', http: 'http://a', headers: { a: ['\r\n'] }, intervalMs: 1 }),
+      /header/,
+    ],
     ['a reserved id', (each) => each.registerCheck({ name: 'serfHealth', ttlMs: 1 }), /reserved/],
-    ['a repeated id', (each) => each.register({ name: 'a', checks: [1, 2].map(() => ({ id: 'x', ttlMs: 1 })) }), /two checks/],
+    [
+      'a repeated id',
+      (each) => each.register({ name: 'a', checks: [1, 2].map(() => ({ id: 'x', ttlMs: 1 })) }),
+      /two checks/,
+    ],
     ['an unknown service', (each) => each.registerCheck({ name: 'a', serviceId: 'x', ttlMs: 1 }), /does not exist/],
     ['a bad status', (each) => each.updateCheck('a', 'fine' as never), /Invalid check status/],
     ['a number as an id', (each) => each.deregister(1 as never), /string/],
     ['no flag', (each) => each.setMaintenance({} as never), /true or false/],
-    ['a configured script', (each) => each.configure({ checks: [{ name: 'a', args: ['x'], intervalMs: 1 }] }), /scriptChecks/],
+    [
+      'a configured script',
+      (each) => each.configure({ checks: [{ name: 'a', args: ['x'], intervalMs: 1 }] }),
+      /scriptChecks/,
+    ],
   ])('%s is refused', async (_name, call, message) => {
     const { services } = await start()
     await expect(call(services)).rejects.toThrow(message)

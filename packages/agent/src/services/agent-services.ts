@@ -44,11 +44,6 @@ export class AgentServices {
   }
 
   /** @internal */
-  startSaving(): void {
-    this.#registry.startSaving()
-  }
-
-  /** @internal */
   close(): Promise<void> {
     this.#isClosed = true
     return this.#registry.close()

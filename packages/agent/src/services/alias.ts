@@ -5,7 +5,12 @@ import type { CheckResult } from './probes/probe.ts'
 const READY_POLL_MS = 250
 
 /** Reports the health of an alias check's target whenever it may have changed. @returns A function that stops it. */
-export function followAlias(check: Check, self: string, catalog: Catalog, report: (result: CheckResult) => void): () => void {
+export function followAlias(
+  check: Check,
+  self: string,
+  catalog: Catalog,
+  report: (result: CheckResult) => void,
+): () => void {
   const node = check.aliasNode || self
   let timer: NodeJS.Timeout | undefined
   const evaluate = (): void => {
@@ -30,9 +35,12 @@ function mirror({ id, aliasService, aliasNode }: Check, name: string, isSelf: bo
   if (aliasService && instance === undefined)
     return { status: 'critical', output: `Service ${aliasService} could not be found on node ${name}` }
   // The aliases among a node's own checks would keep each other critical.
-  const ofNode = node.checks.filter((each) => !(isSelf && each.type === 'alias') && (aliasNode || each.id !== 'serfHealth'))
+  const ofNode = node.checks.filter(
+    (each) => !(isSelf && each.type === 'alias') && (aliasNode || each.id !== 'serfHealth'),
+  )
   const checks = [...ofNode, ...(instance?.checks ?? []).filter((each) => !isSelf || each.id !== id)]
   const worst = checks.find(({ status }) => status === 'critical') ?? checks.find(({ status }) => status === 'warning')
-  if (worst !== undefined) return { status: worst.status, output: `Aliased check "${worst.name}" failing: ${worst.output}` }
+  if (worst !== undefined)
+    return { status: worst.status, output: `Aliased check "${worst.name}" failing: ${worst.output}` }
   return { status: 'passing', output: checks.length === 0 ? 'No checks found.' : 'All checks passing.' }
 }

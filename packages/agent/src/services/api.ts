@@ -1,59 +1,61 @@
 import type { HealthCheck, HealthStatus, Service } from 'hearsay/plugins'
 
+type Overrides<T> = { readonly [Key in keyof T]?: T[Key] | undefined }
+
 /** A health check. Set exactly one of `http`, `tcp`, `grpc`, `args`, `ttlMs`, and `aliasService` or `aliasNode`. */
 export interface CheckDefinition {
   /** Unique on this agent. Default: `name`, or within a service `service:ID`, or `service:ID:N` if it has several checks. */
-  readonly id?: string
-  readonly name?: string
+  readonly id?: string | undefined
+  readonly name?: string | undefined
   /** The service that the check belongs to. Default: the node, so that the check applies to all of its services. */
-  readonly serviceId?: string
-  readonly notes?: string
+  readonly serviceId?: string | undefined
+  readonly notes?: string | undefined
   /** The status until the first result. Default: `'critical'`. */
-  readonly status?: HealthStatus
+  readonly status?: HealthStatus | undefined
   /** A URL to request. 2xx is passing, 429 is a warning, and anything else is critical. */
-  readonly http?: string
+  readonly http?: string | undefined
   /** Default: `'GET'`. */
-  readonly method?: string
-  readonly headers?: Readonly<Record<string, readonly string[]>>
-  readonly body?: string
+  readonly method?: string | undefined
+  readonly headers?: Readonly<Record<string, readonly string[]>> | undefined
+  readonly body?: string | undefined
   /** Default: up to 10 redirects are followed. */
-  readonly disableRedirects?: boolean
+  readonly disableRedirects?: boolean | undefined
   /** A `host:port` to connect to. */
-  readonly tcp?: string
-  readonly tcpUseTls?: boolean
+  readonly tcp?: string | undefined
+  readonly tcpUseTls?: boolean | undefined
   /** A `host:port` or `host:port/service` that implements `grpc.health.v1`. */
-  readonly grpc?: string
-  readonly grpcUseTls?: boolean
-  readonly tlsSkipVerify?: boolean
-  readonly tlsServerName?: string
+  readonly grpc?: string | undefined
+  readonly grpcUseTls?: boolean | undefined
+  readonly tlsSkipVerify?: boolean | undefined
+  readonly tlsServerName?: string | undefined
   /** A program and its arguments, run without a shell. Exit code 0 is passing, and 1 a warning. Needs `scriptChecks`. */
-  readonly args?: readonly string[]
+  readonly args?: readonly string[] | undefined
   /** The check turns critical unless it is updated within this time, in milliseconds. */
-  readonly ttlMs?: number
+  readonly ttlMs?: number | undefined
   /** The id of a service whose health the check mirrors. */
-  readonly aliasService?: string
+  readonly aliasService?: string | undefined
   /** The node whose health the check mirrors, or on which `aliasService` runs. Default: this node. */
-  readonly aliasNode?: string
+  readonly aliasNode?: string | undefined
   /** The pause between runs, in milliseconds. Required for `http`, `tcp`, `grpc` and `args`. Minimum: 100. */
-  readonly intervalMs?: number
+  readonly intervalMs?: number | undefined
   /** The time limit of a run, in milliseconds. Default: 10000, or 30000 for a program. */
-  readonly timeoutMs?: number
+  readonly timeoutMs?: number | undefined
   /** How much output is kept, in bytes. Default and maximum: 4096. */
-  readonly outputMaxSize?: number
+  readonly outputMaxSize?: number | undefined
   /** The number of consecutive successes after which the check recovers. Default: 1. */
-  readonly successBeforePassing?: number
+  readonly successBeforePassing?: number | undefined
   /** The number of consecutive failures after which a passing check warns. Default: `failuresBeforeCritical`. */
-  readonly failuresBeforeWarning?: number
+  readonly failuresBeforeWarning?: number | undefined
   /** The number of consecutive failures after which the check is critical. Default: 1. */
-  readonly failuresBeforeCritical?: number
+  readonly failuresBeforeCritical?: number | undefined
   /** Deregisters the service once the check has been critical for this long, in milliseconds. Minimum: 60000. */
-  readonly deregisterCriticalServiceAfterMs?: number
+  readonly deregisterCriticalServiceAfterMs?: number | undefined
 }
 
 /** A service of the agent, with its checks. Only `name` is required. */
-export interface ServiceDefinition extends Partial<LocalService> {
+export interface ServiceDefinition extends Overrides<LocalService> {
   readonly name: string
-  readonly checks?: readonly CheckDefinition[]
+  readonly checks?: readonly CheckDefinition[] | undefined
 }
 
 /** A service that is registered with the agent. */

@@ -26,7 +26,10 @@ export function externalNodeRoutes(nodes: ExternalNodes, node: HearsayNode, data
       const isMember = node.members().some((member) => member.name === name && member.status !== 'left')
       await nodes.update(name, (parts) => {
         if (isMember && (verb === 'register' || parts.node === undefined))
-          throw new ConsulError(400, `Node "${name}" is a member: use /v1/agent on it, or force-leave it if it has failed`)
+          throw new ConsulError(
+            400,
+            `Node "${name}" is a member: use /v1/agent on it, or force-leave it if it has failed`,
+          )
         edit(parts, name, body, request.permissions)
       })
       return { json: true }
@@ -44,7 +47,8 @@ function register(parts: ExternalParts, name: string, body: JsonFields, permissi
   if (parts.node === undefined || body.boolean('SkipNodeUpdate') !== true) parts.node = readNode(name, body)
   const service = readExternalService(body)
   if (service !== undefined) {
-    for (const each of [service, parts.services.get(service.id) ?? service]) permissions.require('service', each.name, 'write')
+    for (const each of [service, parts.services.get(service.id) ?? service])
+      permissions.require('service', each.name, 'write')
     parts.services.set(service.id, service)
   }
   for (const fields of [body.object('Check') ?? [], body.objects('Checks') ?? []].flat()) {
@@ -72,7 +76,13 @@ function readNode(name: string, body: JsonFields): ExternalParts['node'] {
   const id = body.string('ID') ?? ''
   const address = body.string('Address') || fail('Must provide address if SkipNodeUpdate is not set')
   if (id !== '' && !/^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i.test(id)) fail('Bad node ID: it must be a UUID')
-  return { name, id, address, meta: body.stringMap('NodeMeta') ?? {}, taggedAddresses: body.stringMap('TaggedAddresses') ?? {} }
+  return {
+    name,
+    id,
+    address,
+    meta: body.stringMap('NodeMeta') ?? {},
+    taggedAddresses: body.stringMap('TaggedAddresses') ?? {},
+  }
 }
 
 function readExternalService(body: JsonFields): LocalService | undefined {
@@ -80,14 +90,32 @@ function readExternalService(body: JsonFields): LocalService | undefined {
   const definition = readService(body.raw('Service'), 'request')
   if (!definition.name) fail('Must provide service name with ID')
   const isUnweighted = !definition.weights?.passing && !definition.weights?.warning // Go clients always send weights
-  const { service } = toService({ ...definition, checks: [], ...(isUnweighted && { weights: { passing: 1, warning: 1 } }) })
+  const { service } = toService({
+    ...definition,
+    checks: [],
+    ...(isUnweighted && { weights: { passing: 1, warning: 1 } }),
+  })
   return { ...service, taggedAddresses: definition.taggedAddresses ?? {} }
 }
 
 function readExternalCheck(node: string, fields: JsonFields): ExternalCheck {
-  const [name = '', notes = '', output = '', type = '', serviceId = ''] = ['Name', 'Notes', 'Output', 'Type', 'ServiceID'].map((field) => fields.string(field))
+  const [name = '', notes = '', output = '', type = '', serviceId = ''] = [
+    'Name',
+    'Notes',
+    'Output',
+    'Type',
+    'ServiceID',
+  ].map((field) => fields.string(field))
   const owner = fields.string('Node') || node
   if (owner !== node) fail(`check node "${owner}" does not match node "${node}"`)
   const status = (fields.string('Status') || 'critical') as HealthStatus // the catalog validates it
-  return { id: fields.string('CheckID') || name, name, status, notes, output: truncate(output, MAX_OUTPUT_BYTES), type, serviceId }
+  return {
+    id: fields.string('CheckID') || name,
+    name,
+    status,
+    notes,
+    output: truncate(output, MAX_OUTPUT_BYTES),
+    type,
+    serviceId,
+  }
 }

@@ -39,14 +39,20 @@ export function readService(json: unknown, source: Source): ServiceDefinition {
   }
 }
 
-function readFields(json: unknown, what: string, names: ReadonlyMap<string, string>, source: Source): Record<string, unknown> {
+function readFields(
+  json: unknown,
+  what: string,
+  names: ReadonlyMap<string, string>,
+  source: Source,
+): Record<string, unknown> {
   if (typeof json !== 'object' || Array.isArray(json)) reject(`Invalid ${what}: it must be an object`)
   const fields: Record<string, unknown> = {}
   for (const [key, value] of Object.entries(json ?? {})) {
     const name = key.toLowerCase().replaceAll('_', '')
     const field = names.get(name)
     if (field === undefined) checkUnknown(key, name, value, { what, names, source })
-    else if (value === null || value === '' || value === 0 || (name === 'args' && isEmpty(value))) continue // Go's zero values
+    else if (value === null || value === '' || value === 0 || (name === 'args' && isEmpty(value)))
+      continue // Go's zero values
     else if (!field.endsWith('Ms')) fields[field] = value
     else if (source === 'file' && typeof value === 'number') reject(`Invalid ${what}: ${key} needs a unit, as in "10s"`)
     else fields[field] = new JsonFields({ [key]: value }).duration(key)

@@ -25,8 +25,7 @@ export const NODE_MAINTENANCE = '_node_maintenance'
 /** The beginning of the id of a check that puts a service in maintenance mode. */
 export const SERVICE_MAINTENANCE = '_service_maintenance:'
 
-const text = (max: number) =>
-  v.optional(v.pipe(v.string(), v.maxBytes(max, `must have at most ${max} bytes`)))
+const text = (max: number) => v.optional(v.pipe(v.string(), v.maxBytes(max, `must have at most ${max} bytes`)))
 const integer = (min: number, max: number) => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
 const flag = v.optional(v.boolean())
 const count = v.optional(integer(0, Number.MAX_SAFE_INTEGER))
@@ -105,7 +104,15 @@ function parse<T>(schema: v.GenericSchema, input: T, what: string): T {
 
 /** Validates a service and its checks, and fills in the defaults. @throws {HearsayError} `ERR_BAD_OPTION` */
 export function toService(definition: ServiceDefinition): { service: LocalService; checks: Check[] } {
-  const { name, id: given, address = '', port = 0, meta = {}, checks = [], ...rest } = parse(SERVICE, definition, 'service')
+  const {
+    name,
+    id: given,
+    address = '',
+    port = 0,
+    meta = {},
+    checks = [],
+    ...rest
+  } = parse(SERVICE, definition, 'service')
   const { tags = [], weights = { passing: 1, warning: 1 }, enableTagOverride = false } = rest
   if (!name) reject('Missing service name')
   if (['0.0.0.0', '::', '[::]'].includes(address)) reject('Invalid service address')
@@ -119,7 +126,10 @@ export function toService(definition: ServiceDefinition): { service: LocalServic
   return {
     service: { name, id, address, port, tags, meta, weights, taggedAddresses, enableTagOverride, replicate },
     checks: checks.map((check, index) => {
-      const defaults = { id: `service:${id}${checks.length > 1 ? `:${index + 1}` : ''}`, name: `Service '${name}' check` }
+      const defaults = {
+        id: `service:${id}${checks.length > 1 ? `:${index + 1}` : ''}`,
+        name: `Service '${name}' check`,
+      }
       return { ...toCheck(check, defaults), serviceId: id }
     }),
   }

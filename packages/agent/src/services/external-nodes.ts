@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { HearsayError, type HearsayNode, type NodeWarning, type ReplicatedStore } from 'hearsay'
+import { HearsayError, type NodeWarning, type ReplicatedStore } from 'hearsay'
 import { errorMessage, sampleItems } from 'hearsay/internal/base'
-import type { Catalog, ExternalNode, HealthCheck, NodeDescription } from 'hearsay/plugins'
+import type { HealthCheck, NodeDescription } from 'hearsay/plugins'
+import type { AgentNode } from '../options.ts'
 import type { LocalService } from './api.ts'
 
 /** A check of an external node, or of one of its services. */
@@ -28,17 +29,15 @@ const PEER_TIMEOUT_MS = 2000
  * opens the store when it is used or invited to, so a cluster without external nodes has no store and no timer.
  */
 export class ExternalNodes {
-  readonly #node: HearsayNode
-  readonly #catalog: Catalog
+  readonly #node: AgentNode
   readonly #folder: string | undefined
   readonly #warn: (warning: NodeWarning) => void
   readonly #stale = new Set<string>()
   #opening: Promise<ReplicatedStore<unknown>> | undefined
   #inviting: NodeJS.Timeout | undefined
 
-  constructor(node: HearsayNode, catalog: Catalog, folder: string | undefined, warn: (warning: NodeWarning) => void) {
+  constructor(node: AgentNode, folder: string | undefined, warn: (warning: NodeWarning) => void) {
     this.#node = node
-    this.#catalog = catalog
     this.#folder = folder
     this.#warn = warn
     node.handle(OPEN_METHOD, async () => {
@@ -122,10 +121,11 @@ export class ExternalNodes {
   }
 
   #list(name: string, { node, services, checks }: ExternalParts): void {
-    if (node === undefined) return void this.#catalog.deregisterNode(name)
-    const checksOf = (id: string): HealthCheck[] => [...checks.values()].flatMap(({ serviceId, ...check }) => (serviceId === id ? check : []))
+    if (node === undefined) return void this.#node.catalog.deregisterNode(name)
+    const checksOf = (id: string): HealthCheck[] =>
+      [...checks.values()].flatMap(({ serviceId, ...check }) => (serviceId === id ? check : []))
     const listed = [...services.values()].map((service) => ({ ...service, checks: checksOf(service.id) }))
-    this.#catalog.registerNode({ ...node, checks: checksOf(''), services: listed } satisfies ExternalNode, { gossip: false })
+    this.#node.catalog.registerNode({ ...node, checks: checksOf(''), services: listed }, { gossip: false })
   }
 
   /** Invitations spread like a rumor. New members are invited at once, and the periodic ones make up for any loss. */
@@ -159,7 +159,8 @@ export class ExternalNodes {
 
   #report(action: string, error: unknown): void {
     const { code = 'ERR_INTERNAL' } = error as Partial<NodeWarning>
-    if (code !== 'ERR_CLOSED') this.#warn({ code, message: `external nodes: could not ${action}: ${errorMessage(error)}` })
+    if (code !== 'ERR_CLOSED')
+      this.#warn({ code, message: `external nodes: could not ${action}: ${errorMessage(error)}` })
   }
 }
 
@@ -178,7 +179,9 @@ function readParts(store: ReplicatedStore<unknown>, name: string): ExternalParts
   const read = <T extends { id: string }>(kind: string): [string, T][] =>
     node === undefined ? [] : [...store.entries(prefix + kind)].map(([, { value }]) => [(value as T).id, value as T])
   const services = new Map(read<LocalService>('service/'))
-  const checks = read<ExternalCheck>('check/').filter(([, { serviceId }]) => serviceId === '' || services.has(serviceId))
+  const checks = read<ExternalCheck>('check/').filter(
+    ([, { serviceId }]) => serviceId === '' || services.has(serviceId),
+  )
   return { node, services, checks: new Map(checks) }
 }
 

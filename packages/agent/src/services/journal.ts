@@ -89,7 +89,12 @@ export class Journal {
     let size = 0
     await writeFileAtomically(NODE_FILES, this.#path, Date.now(), async (write) => {
       for (let start = 0; start < records.length; start += 500) {
-        const lines = Buffer.from(records.slice(start, start + 500).map((record) => toLine([record])).join(''))
+        const lines = Buffer.from(
+          records
+            .slice(start, start + 500)
+            .map((record) => toLine([record]))
+            .join(''),
+        )
         size += lines.length
         await write(lines)
       }

@@ -7,7 +7,11 @@ import { toCheck, toService } from './definitions.ts'
 
 /** Converts the settings `services` and `checks`, and validates each definition. @throws {ConfigError} */
 export function readDefinitions(settings: SettingsMap): Pick<ServiceOptions, 'services' | 'checks'> {
-  const read = <T>(key: string, convert: (json: unknown, source: 'file') => T, check: (definition: T) => unknown): T[] | undefined =>
+  const read = <T>(
+    key: string,
+    convert: (json: unknown, source: 'file') => T,
+    check: (definition: T) => unknown,
+  ): T[] | undefined =>
     (settings.get(key)?.value as readonly { json: string; origin: string }[] | undefined)?.map(({ json, origin }) => {
       try {
         const definition = convert(JSON.parse(json), 'file')

@@ -51,7 +51,7 @@ export class Registry {
   readonly #checksByService = new Map<string, Set<RunningCheck>>()
   readonly #context: RegistryContext
   readonly #host: CheckHost
-  /** Undefined without a data directory, and until the agent has started. */
+  /** Undefined without a data directory, and until the saved entries are restored. */
   #journal: Journal | undefined
 
   constructor(context: RegistryContext) {
@@ -92,9 +92,11 @@ export class Registry {
   /** Registers the configured and the saved services, each with all of its checks and their saved statuses. */
   restore(configured: Definitions): void {
     const records = this.#context.saved?.records ?? new Map<string, unknown>()
-    const saved = <T>(kind: string): T[] => [...records].flatMap(([key, value]) => (key.startsWith(kind) ? [value as T] : []))
+    const saved = <T>(kind: string): T[] =>
+      [...records].flatMap(([key, value]) => (key.startsWith(kind) ? [value as T] : []))
     const entries: Entries = { services: new Map(), checks: new Map() }
-    for (const service of saved<LocalService>('service/')) entries.services.set(service.id, { service, isConfigured: false })
+    for (const service of saved<LocalService>('service/'))
+      entries.services.set(service.id, { service, isConfigured: false })
     for (const service of configured.services) entries.services.set(service.id, { service, isConfigured: true })
     const add = (check: Check, isConfigured: boolean): void => {
       const state = records.get(`state/${check.id}`) as SavedState | undefined
@@ -104,10 +106,10 @@ export class Registry {
     for (const check of saved<Check>('check/')) add(check, false)
     for (const check of configured.checks) add(check, true)
     this.#commit(entries)
+    this.#startSaving()
   }
 
-  /** Starts saving. An agent that fails to start, because another one has its ports, must not touch that agent's file. */
-  startSaving(): void {
+  #startSaving(): void {
     const { saved, warn } = this.#context
     if (saved === undefined) return
     this.#journal = new Journal(saved.path, saved.records, ({ code, message }) => warn({ code, message }))
@@ -134,7 +136,8 @@ export class Registry {
     }
     for (const service of services) entries.services.set(service.id, { service, isConfigured })
     for (const [id, entry] of entries.services)
-      if (entry === undefined) for (const { definition } of this.checks(id)) entries.checks.set(definition.id, undefined)
+      if (entry === undefined)
+        for (const { definition } of this.checks(id)) entries.checks.set(definition.id, undefined)
     for (const check of checks) {
       const old = this.#checks.get(check.id)
       const isUnchanged = old?.isConfigured === isConfigured && isDeepStrictEqual(old.definition, check)
@@ -163,10 +166,16 @@ export class Registry {
   #commit(entries: Entries): void {
     const previous = this.#swap(entries)
     const checks = [...entries.checks.values(), ...previous.checks.values()]
-    const touched = new Set([...entries.services.keys(), ...checks.flatMap((check) => check?.definition.serviceId ?? [])])
+    const touched = new Set([
+      ...entries.services.keys(),
+      ...checks.flatMap((check) => check?.definition.serviceId ?? []),
+    ])
     try {
       if (this.#services.size > MAX_SERVICES || this.#checks.size > MAX_CHECKS)
-        throw new HearsayError('ERR_TOO_LARGE', `an agent may have at most ${MAX_SERVICES} services and ${MAX_CHECKS} checks`)
+        throw new HearsayError(
+          'ERR_TOO_LARGE',
+          `an agent may have at most ${MAX_SERVICES} services and ${MAX_CHECKS} checks`,
+        )
       for (const id of touched) this.#publish(id)
     } catch (error) {
       this.#swap(previous)

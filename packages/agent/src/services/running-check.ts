@@ -115,7 +115,9 @@ export class RunningCheck {
   }
 
   #expired(output: string): CheckResult {
-    const text = output.startsWith('TTL expired') ? output : `TTL expired${output && ` (last output before timeout follows): ${output}`}`
+    const text = output.startsWith('TTL expired')
+      ? output
+      : `TTL expired${output && ` (last output before timeout follows): ${output}`}`
     return { status: 'critical', output: truncate(text, MAX_OUTPUT_BYTES) }
   }
 
@@ -123,7 +125,9 @@ export class RunningCheck {
     const { deregisterCriticalServiceAfterMs: afterMs, serviceId } = this.definition
     this.#cancel.deregister?.()
     if (!afterMs || !serviceId || this.#latest.status !== 'critical') return
-    this.#cancel.deregister = setDeadline(Math.max(MIN_DEREGISTER_MS, afterMs), () => this.#host.deregisterService(this))
+    this.#cancel.deregister = setDeadline(Math.max(MIN_DEREGISTER_MS, afterMs), () =>
+      this.#host.deregisterService(this),
+    )
   }
 
   /** Applies the thresholds to the result of a probe. */
@@ -134,7 +138,8 @@ export class RunningCheck {
     this.#failures = hasFailed ? this.#failures + 1 : 0
     const isDecided = hasFailed ? this.#failures >= failuresBeforeCritical : this.#successes >= successBeforePassing
     if (isDecided || result.status === this.#latest.status) this.#set(result)
-    else if (hasFailed && this.#failures >= (failuresBeforeWarning || Infinity)) this.#set({ ...result, status: 'warning' })
+    else if (hasFailed && this.#failures >= (failuresBeforeWarning || Infinity))
+      this.#set({ ...result, status: 'warning' })
   }
 
   /** Publishes a change of status at once, and a change of only the output at most once per update interval. */

@@ -27,6 +27,7 @@ export type HearsayErrorCode =
   | 'ERR_NOT_PLAIN'
   | 'ERR_NO_ADVERTISE'
   | 'ERR_NO_HANDLER'
+  | 'ERR_NO_SUCH_CHECK'
   | 'ERR_NO_SUCH_FILE'
   | 'ERR_NO_SUCH_KEY'
   | 'ERR_NO_SUCH_LEASE'

@@ -50,7 +50,7 @@ async function configure(
     const logger = openLog(logOptions(settings))
     for (const warning of warnings) logger.warn({}, warning)
     if (collected['key'] !== undefined) hideKeyFlag(logger)
-    return { options: { ...options, logger, reload: (node) => config.reload(node, logger) }, logger }
+    return { options: { ...options, logger, reload: (node, services) => config.reload(node, logger, services) }, logger }
   } catch (error) {
     if (error instanceof ConfigError) throw new CliError(EXIT.usage, error.message, { cause: error })
     throw error
@@ -104,7 +104,7 @@ function leaveOnSignals(
     notifySystemd(logger, 'STOPPING=1', 'STATUS=leaving the cluster')
     setTimeout(() => process.exit(EXIT.failed), maxLeaveMs(leaveTimeoutMs)).unref()
     void starting.then(
-      (agent) => agent.leave(),
+      (agent) => agent.leave({ restart: true }),
       () => {}, // reported by runAgent()
     )
   }

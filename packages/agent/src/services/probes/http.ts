@@ -49,7 +49,11 @@ function send(check: Check, hop: Hop, isSameOrigin: boolean, signal: AbortSignal
   const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }
   const options = { ...socketOptions(check, url.hostname.replaceAll(/[[\]]/g, '')), method, signal, agent: false }
   return new Promise((resolve, reject) => {
-    const outgoing = (url.protocol === 'https:' ? requestTls : request)(url, { ...options, headers: { ...headers, ...length } }, resolve)
+    const outgoing = (url.protocol === 'https:' ? requestTls : request)(
+      url,
+      { ...options, headers: { ...headers, ...length } },
+      resolve,
+    )
     let interim = 0
     outgoing.on('information', () => ++interim > 5 && outgoing.destroy(new Error('too many 1xx responses')))
     outgoing.on('error', reject)

@@ -58,9 +58,13 @@ describe.concurrent('an HTTP check', () => {
 
   it('follows ten redirects, and keeps its headers from other origins', async () => {
     const other = await serve((request, response) => response.end(String(request.headers['x-token'])))
-    const http = await serve(({ url }, response) => response.writeHead(302, { location: url === '/away' ? other : '/' }).end())
+    const http = await serve(({ url }, response) =>
+      response.writeHead(302, { location: url === '/away' ? other : '/' }).end(),
+    )
     expect(await run({ http })).toMatch(/^critical.*stopped after 10 redirects$/)
-    expect(await run({ http: `${http}/away`, headers: { 'x-token': ['secret'] } })).toMatch(/^passing.*Output: undefined$/)
+    expect(await run({ http: `${http}/away`, headers: { 'x-token': ['secret'] } })).toMatch(
+      /^passing.*Output: undefined$/,
+    )
     expect(await run({ http, disableRedirects: true })).toMatch(/^critical.*302 Found/)
   })
 
@@ -78,8 +82,12 @@ describe.concurrent('an HTTP check', () => {
 
   it('gives up on a target that hangs, stalls or is not HTTP', async () => {
     const silent = await listen(createTcpServer())
-    expect(await run({ http: `http://${silent}`, timeoutMs: 50 })).toBe(`critical: HTTP GET http://${silent}: timed out after 50ms`)
-    expect(await run({ http: await serve((_request, response) => response.write('a')), timeoutMs: 700 })).toMatch(/the body did not end|timed out/)
+    expect(await run({ http: `http://${silent}`, timeoutMs: 50 })).toBe(
+      `critical: HTTP GET http://${silent}: timed out after 50ms`,
+    )
+    expect(await run({ http: await serve((_request, response) => response.write('a')), timeoutMs: 700 })).toMatch(
+      /the body did not end|timed out/,
+    )
     const garbage = await listen(createTcpServer((socket) => socket.write('SSH-2.0\r\n')))
     for (const scheme of ['http', 'https']) expect(await run({ http: `${scheme}://${garbage}` })).toMatch(/^critical/)
   })
@@ -115,7 +123,9 @@ describe.concurrent('other checks', () => {
       done(code ? null : { code: grpcStatus.NOT_FOUND, details: 'unknown' }, Buffer.from([8, code ?? 0]))
     }
     server.register('/grpc.health.v1.Health/Check', check, same, same, 'unary')
-    const port = await new Promise((resolve) => server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_error, bound) => resolve(bound)))
+    const port = await new Promise((resolve) =>
+      server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_error, bound) => resolve(bound)),
+    )
     const grpc = `127.0.0.1:${String(port)}`
     expect(await run({ grpc })).toBe(`passing: gRPC check ${grpc}: success`)
     expect(await run({ grpc: `${grpc}/down` })).toMatch(/^critical.*NOT_SERVING/)
@@ -147,7 +157,9 @@ describe('thousands of checks', () => {
     const hanging = `http://${await listen(createTcpServer())}`
     const all = Array.from({ length: 2000 }, (_, index) => ({
       name: `s${index}`,
-      checks: [index < 300 ? { http: hanging, intervalMs: 100, timeoutMs: 600_000 } : { tcp: '127.0.0.1:1', intervalMs: 100 }],
+      checks: [
+        index < 300 ? { http: hanging, intervalMs: 100, timeoutMs: 600_000 } : { tcp: '127.0.0.1:1', intervalMs: 100 },
+      ],
     }))
     await agent.services.configure({ services: all })
     while (started < 2500) {

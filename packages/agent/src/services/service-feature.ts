@@ -1,0 +1,73 @@
+import { createHash } from 'node:crypto'
+import { join } from 'node:path'
+import type { Logger, NodeWarning } from 'hearsay'
+import type { BlockingQueries } from '../consul/blocking.ts'
+import type { ConsulRoute } from '../consul/route.ts'
+import type { AgentNode, AgentOptions } from '../options.ts'
+import { ServiceRoutes } from './agent-routes.ts'
+import { AgentServices } from './agent-services.ts'
+import { externalNodeRoutes } from './catalog-routes.ts'
+import { toDefinitions } from './definitions.ts'
+import { ExternalNodes } from './external-nodes.ts'
+import { readJournal } from './journal.ts'
+import type { RegistryContext } from './registry.ts'
+
+/** The registrations in the data directory, if there is one. */
+export type SavedServices = RegistryContext['saved']
+
+/**
+ * Validates the options and reads the saved registrations, before the node exists, so that it announces them with its
+ * first message. @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT` or `ERR_FILE`
+ */
+export async function loadServices(options: AgentOptions): Promise<SavedServices> {
+  toDefinitions(options)
+  if (options.dataDir === undefined) return undefined
+  const path = join(options.dataDir, '.services') // store directories never start with a dot
+  return { path, records: await readJournal(path) }
+}
+
+/** The agent's own services, the external nodes, and the routes of both. */
+export class ServiceFeature {
+  readonly local: AgentServices
+  readonly #node: AgentNode
+  readonly #external: ExternalNodes
+
+  constructor(
+    node: AgentNode,
+    options: AgentOptions,
+    saved: SavedServices,
+    log: Logger,
+    record: (warning: NodeWarning) => void,
+  ) {
+    const warn = (warning: NodeWarning): void => {
+      log.warn({ code: warning.code }, warning.message)
+      record(warning)
+    }
+    this.#node = node
+    this.local = new AgentServices({ nodeName: node.name, catalog: node.catalog, options, saved, log, warn })
+    this.#external = new ExternalNodes(node, options.dataDir && join(options.dataDir, '.external-nodes'), warn)
+  }
+
+  routes(blocking: BlockingQueries): ConsulRoute[] {
+    const { name, catalog } = this.#node
+    const { routes } = new ServiceRoutes(this.local, name, catalog.view, blocking)
+    return [...routes, ...externalNodeRoutes(this.#external, this.#node, catalog.view.datacenter)]
+  }
+
+  /** Publishes the agent's own services before it returns, and then lists the external nodes. */
+  async start(): Promise<void> {
+    this.local.restore(nodeId(this.#node.catalog.view.datacenter, this.#node.name))
+    await this.#external.start()
+  }
+
+  close(): Promise<void> {
+    this.#external.close()
+    return this.local.close()
+  }
+}
+
+/** Returns a name-based UUID (RFC 9562, version 8), which is stable without a data directory. */
+function nodeId(datacenter: string, name: string): string {
+  const hash = createHash('sha256').update(`${datacenter}/${name}`).digest('hex')
+  return hash.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, '$1-$2-8$3-a$4-$5')
+}
