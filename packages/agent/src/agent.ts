@@ -332,7 +332,13 @@ export class Agent implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    await Promise.all([this.#servers.close(), this.#dns.close(), this.node.close(), this.#handlers.close(), this.#services.close()])
+    await Promise.all([
+      this.#servers.close(),
+      this.#dns.close(),
+      this.node.close(),
+      this.#handlers.close(),
+      this.#services.close(),
+    ])
     this.#stopLog.abort()
     this.#resolveClosed()
   }
@@ -378,7 +384,7 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
   const saved = await loadServices(options)
   const log = new RecentLog(logger)
-  const node = await createNode({ ...toNodeOptions(options), plugins, snapshot, logger: log })
+  const node = await createNode({ ...toNodeOptions({ ...options, plugins }), snapshot, logger: log })
   const agent = new Agent(options, node, log, saved)
   try {
     await agent.start()
