@@ -379,12 +379,12 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   void new Acl(options.acl) // validates the rules before a port is bound
   dnsSettings(options.dns)
   checkLeaveTimeout(options)
-  const plugins = [...strongStorePlugins(options.strongStore, dataDir), ...(options.plugins ?? [])]
+  const plugins = strongStorePlugins(options.strongStore, dataDir)
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
   const saved = await loadServices(options)
   const log = new RecentLog(logger)
-  const node = await createNode({ ...toNodeOptions({ ...options, plugins }), snapshot, logger: log })
+  const node = await createNode({ ...toNodeOptions(options, plugins), snapshot, logger: log })
   const agent = new Agent(options, node, log, saved)
   try {
     await agent.start()

@@ -1,5 +1,5 @@
 import type { HearsayNode, NodeOptions } from 'hearsay'
-import { catalog, type CatalogOptions } from 'hearsay/plugins'
+import { type AnyPlugin, catalog, type CatalogOptions } from 'hearsay/plugins'
 import type { AgentStoreOptions } from './agent-stores.ts'
 import type { AclOptions } from './consul/acl.ts'
 import type { DnsOptions } from './dns/dns-options.ts'
@@ -85,7 +85,7 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
 }
 
 /** Returns the options without the agent-specific ones. */
-export function toNodeOptions(options: AgentOptions): NodeOptions<AgentPlugins> {
+export function toNodeOptions(options: AgentOptions, more: readonly AnyPlugin[] = []): NodeOptions<AgentPlugins> {
   const {
     datacenter,
     restartGraceMs,
@@ -115,6 +115,6 @@ export function toNodeOptions(options: AgentOptions): NodeOptions<AgentPlugins> 
     reload: _reload,
     ...nodeOptions
   } = options
-  const plugins = [catalog({ datacenter, restartGraceMs }), ...ownPlugins] as const
+  const plugins = [catalog({ datacenter, restartGraceMs }), ...more, ...ownPlugins] as unknown as AgentPlugins
   return { ...nodeOptions, plugins, insecure: insecureGossip, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
 }
