@@ -1,5 +1,6 @@
 import { AgentAccess } from './access/agent-access.ts'
 import { ConsulApi } from './consul/consul-api.ts'
+import type { ConsulTarget } from './consul/target.ts'
 import { DEFAULT_HTTP_ADDRESS } from './default-address.ts'
 import { requireToken } from './http/authentication.ts'
 import { isLocalRequest, rejectBrowserRequests } from './http/browser-guard.ts'
@@ -21,10 +22,10 @@ export class AgentServers {
   readonly #monitor: HttpServer | undefined
   readonly #rpc: RpcServer | undefined
 
-  constructor(options: AgentOptions, target: RouteTarget & RpcTarget) {
+  constructor(options: AgentOptions, target: RouteTarget & RpcTarget & ConsulTarget) {
     this.#options = options
     this.access = new AgentAccess(options)
-    this.consul = new ConsulApi({ ...target, datacenter: 'dc1', access: this.access }, options.acl)
+    this.consul = new ConsulApi(target, this.access, options.acl)
     const queries = trackQueries(target.node)
     // Called on the first request that needs these routes.
     const addAll = (http: Parameters<typeof addNodeRoutes>[0]): void => {

@@ -71,6 +71,14 @@ export class RulePermissions implements Permissions {
   }
 }
 
+/**
+ * Refuses a list to a client that could not see any of its entries, because an empty list would look like an outage.
+ * @throws ConsulError 403
+ */
+export function requireSomeRead(permissions: Permissions, resource: AclResource): void {
+  if (!permissions.rules.some((rule) => rule.startsWith(resource))) permissions.require(resource, '', 'read')
+}
+
 const TOKEN_ADVICE = 'Set CONSUL_HTTP_TOKEN or the X-Consul-Token header to the output of "hearsay token"'
 const ALL_RULES = RESOURCES.map((resource) => `${resource}::write`)
 const OWNER = new RulePermissions(ALL_RULES, 'agent')

@@ -22,10 +22,14 @@ const DEFAULT_WAIT_MS = 300_000
 const MAX_WAIT_MS = 600_000
 /** Changes within this time of each other are reported in one response. */
 const COALESCE_MS = 20
+/** Waking a few requests in each turn of the event loop lets the agent answer probes in between. */
+const WAKES_PER_TURN = 32
 
 /** Consul's blocking queries: requests that wait for a resource to change. */
 export class BlockingQueries {
   readonly #contact: () => Contact
+  readonly #woken = new Set<() => void>()
+  #isWaking = false
   #waiters = 0
 
   constructor(contact: () => Contact) {
@@ -51,6 +55,7 @@ export class BlockingQueries {
   ): Promise<ConsulResponse> {
     const consistency = isConsistentRead(request) ? 'consistent' : 'stale'
     waitParam(request)
+    durationParam(request, 'max_stale', `Invalid max_stale value "${request.query.get('max_stale')}"`)
     const seen = Number(uint64Param(request, 'index') ?? 0)
     const index = async (): Promise<number> => Math.max(1, await source.index())
     if (seen > 0) await this.wait(request, async () => (await index()) !== seen, source.subscribe)
@@ -81,17 +86,15 @@ export class BlockingQueries {
     const { signal } = request
     let [isOver, isDirty] = [signal.aborted, false]
     let resume = (): void => {}
-    let coalescing: NodeJS.Timeout | undefined
     const end = (): void => {
       isOver = true
       resume()
     }
-    const unsubscribe = subscribe(() => {
-      coalescing ??= setTimeout(() => {
-        ;[coalescing, isDirty] = [undefined, true]
-        resume()
-      }, COALESCE_MS)
-    })
+    const recheck = (): void => {
+      isDirty = true
+      resume()
+    }
+    const unsubscribe = subscribe(() => this.#schedule(recheck))
     const deadline = setTimeout(end, Math.ceil(waitMs + (Math.random() * waitMs) / 16))
     signal.addEventListener('abort', end)
     try {
@@ -101,10 +104,27 @@ export class BlockingQueries {
       }
     } finally {
       clearTimeout(deadline)
-      clearTimeout(coalescing)
+      this.#woken.delete(recheck)
       signal.removeEventListener('abort', end)
       unsubscribe()
     }
+  }
+
+  #schedule(recheck: () => void): void {
+    this.#woken.add(recheck)
+    if (this.#isWaking) return
+    this.#isWaking = true
+    setTimeout(() => this.#wakeSome(), COALESCE_MS)
+  }
+
+  #wakeSome(): void {
+    let count = 0
+    for (const recheck of this.#woken) {
+      if (count++ === WAKES_PER_TURN) return void setImmediate(() => this.#wakeSome())
+      this.#woken.delete(recheck)
+      recheck()
+    }
+    this.#isWaking = false
   }
 
   async #park(executor: (resolve: () => void) => void): Promise<void> {

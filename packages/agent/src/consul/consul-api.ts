@@ -1,33 +1,46 @@
-import type { HearsayNode, Logger } from 'hearsay'
 import type { AgentAccess } from '../access/agent-access.ts'
 import { Acl, type AclOptions } from './acl.ts'
+import { agentRoutes } from './agent-routes.ts'
 import { BlockingQueries } from './blocking.ts'
+import { CatalogReads } from './catalog-reads.ts'
+import { catalogRoutes } from './catalog-routes.ts'
+import { clusterRoutes } from './cluster-routes.ts'
+import { ContactMonitor } from './contact.ts'
 import { HttpTransport } from './http-transport.ts'
 import { ConsulRouter } from './router.ts'
-
-/** The parts of the agent that the Consul-compatible API uses. */
-export interface ConsulTarget {
-  readonly node: HearsayNode
-  readonly datacenter: string
-  readonly access: AgentAccess
-  readonly log: Logger
-}
+import type { ConsulContext, ConsulTarget } from './target.ts'
+import { UserEvents } from './user-events.ts'
 
 /** The Consul-compatible API. Each feature of the agent adds its routes to `router`. */
-export class ConsulApi {
+export class ConsulApi implements ConsulContext {
   readonly router: ConsulRouter
   readonly blocking: BlockingQueries
+  readonly catalog: CatalogReads
   readonly http: HttpTransport
   /** Replaced when the configuration is reloaded. */
   acl: Acl
+  servers: ConsulContext['servers'] = () => Promise.resolve({ leader: '', peers: [] })
+  datacenters: ConsulContext['datacenters']
+  wan: ConsulContext['wan'] = () => undefined
 
-  constructor({ node, datacenter, access, log }: ConsulTarget, acl: AclOptions | undefined) {
+  constructor(target: ConsulTarget, access: AgentAccess, acl: AclOptions | undefined) {
+    const { node, log, metrics } = target
+    const { datacenter } = node.catalog.view
+    const monitor = new ContactMonitor(node)
     this.acl = new Acl(acl)
-    this.router = new ConsulRouter(() => datacenter, log)
-    this.blocking = new BlockingQueries(() => ({ isConnected: node.partition?.mayWrite !== false, lastContactMs: 0 }))
-    this.http = new HttpTransport(this.router, {
+    this.datacenters = () => [datacenter]
+    this.router = new ConsulRouter(datacenter, log)
+    this.blocking = new BlockingQueries(() => monitor.contact)
+    this.catalog = new CatalogReads(node, this.blocking)
+    this.http = new HttpTransport(this.router, metrics.requests, {
       hosts: () => this.acl.hosts,
       permissionsOf: (request) => this.acl.permissionsOf(request, access),
     })
+    this.router.add([
+      ...agentRoutes(this, target),
+      ...clusterRoutes(this, target),
+      ...catalogRoutes(this.catalog),
+      ...new UserEvents(node, this.blocking, log).routes,
+    ])
   }
 }

@@ -1,4 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { assertWithinStepLimit, compileExpression } from 'hearsay/internal'
+import { errorMessage } from 'hearsay/internal/base'
 import { type Expression, filterError, type Match, parseFilter } from './filter-parser.ts'
 import { ConsulError, type ConsulRequest } from './route.ts'
 
@@ -8,15 +10,13 @@ import { ConsulError, type ConsulRequest } from './route.ts'
  */
 export type FilterShape = string | number | boolean | readonly FilterShape[] | { readonly [field: string]: FilterShape }
 
-/** Returns the items that match. @throws ConsulError 429 if that takes too long. */
-export type Filter = <T>(items: readonly T[]) => Promise<readonly T[]>
-
 type Predicate = (value: unknown) => boolean
 
-/** RE2 runs in time proportional to the size of its program, which is limited for all patterns of a filter together. */
-const MAX_REGEX_INSTRUCTIONS = 500
 const SLICE_MS = 5
 const MAX_EVALUATION_MS = 2000
+/** The event loop is blocked while one item is evaluated, so its time and the length of matched text are limited. */
+const MAX_ITEM_MS = 250
+const MAX_SUBJECT_LENGTH = 8192
 
 /** Returns the items that match the request's `?filter`. @throws ConsulError 400 for an invalid filter. */
 export async function applyFilter<T>(
@@ -25,41 +25,43 @@ export async function applyFilter<T>(
   shape: FilterShape,
 ): Promise<readonly T[]> {
   const text = request.query.get('filter')
-  return text ? (await compileFilter(text, shape))(items) : items
-}
-
-/** Compiles a filter expression. @throws ConsulError 400 if it is invalid. */
-export async function compileFilter(text: string, shape: FilterShape): Promise<Filter> {
-  const expression = parseFilter(text)
-  const re2 = text.includes('matches') ? (await import('re2js')).RE2JS : undefined
-  let instructions = 0
-  const test = compile(expression, shape, (pattern) => {
-    let regex: ReturnType<NonNullable<typeof re2>['compile']> | undefined
-    try {
-      regex = re2?.compile(pattern)
-    } catch (error) {
-      throw filterError(`Failed to compile regular expression ${JSON.stringify(pattern)}: ${(error as Error).message}`)
+  if (!text) return items
+  const patterns: { readonly expression: string }[] = []
+  let [sliceStart, spentMs] = [0, 0]
+  const test = compile(parseFilter(text), shape, (expression) => {
+    const matches = compileRegex(expression, patterns)
+    return (value) => {
+      if (String(value).length > MAX_SUBJECT_LENGTH || performance.now() - sliceStart > MAX_ITEM_MS)
+        throw tooExpensive()
+      return matches(String(value))
     }
-    instructions += regex?.programSize() ?? 0
-    if (instructions > MAX_REGEX_INSTRUCTIONS) throw filterError('the regular expressions are too large')
-    return (value) => regex?.test(String(value)) === true
   })
-  return (items) => select(items, test)
-}
-
-/** Filters in slices, so that the agent keeps answering probes. */
-async function select<T>(items: readonly T[], test: Predicate): Promise<T[]> {
   const selected: T[] = []
-  let [sliceStart, spentMs] = [performance.now(), 0]
+  sliceStart = performance.now()
   for (const item of items) {
     if (test(item)) selected.push(item)
     const ms = performance.now() - sliceStart
     if (ms < SLICE_MS) continue
-    if ((spentMs += ms) > MAX_EVALUATION_MS) throw new ConsulError(429, 'The filter takes too long: simplify it')
-    await nextTurn()
+    if ((spentMs += ms) > MAX_EVALUATION_MS) throw tooExpensive()
+    await nextTurn() // lets the agent answer probes
     sliceStart = performance.now()
   }
   return selected
+}
+
+/** @param patterns - The filter's earlier patterns, because they share one limit. */
+function compileRegex(expression: string, patterns: { readonly expression: string }[]): (text: string) => boolean {
+  try {
+    patterns.push({ expression })
+    assertWithinStepLimit(patterns)
+    return compileExpression(expression)
+  } catch (error) {
+    throw filterError(`Failed to compile regular expression ${JSON.stringify(expression)}: ${errorMessage(error)}`)
+  }
+}
+
+function tooExpensive(): ConsulError {
+  return new ConsulError(429, 'The filter is too expensive to evaluate: use fewer or simpler regular expressions')
 }
 
 function compile(expression: Expression, shape: FilterShape, regex: (pattern: string) => Predicate): Predicate {
@@ -74,9 +76,9 @@ function compile(expression: Expression, shape: FilterShape, regex: (pattern: st
 
 function compileMatch(match: Match, depth: number, shape: FilterShape, regex: (text: string) => Predicate): Predicate {
   const field = match.selector[depth]
-  const ifMissing = (match.operator === 'empty') !== match.isNegated
   if (field === undefined) {
     const test = compileOperator(match, shape, regex)
+    const ifMissing = (match.operator === 'empty') !== match.isNegated
     return (value) => (value === undefined || value === null ? ifMissing : test(value) !== match.isNegated)
   }
   if (Array.isArray(shape)) {
@@ -87,7 +89,9 @@ function compileMatch(match: Match, depth: number, shape: FilterShape, regex: (t
   if (fieldShape === undefined)
     throw filterError(`Selector "${match.selector.slice(0, depth + 1).join('.')}" is not valid`)
   const test = compileMatch(match, depth + 1, fieldShape, regex)
-  return (value) => test(ownField(value, field))
+  // A struct's field is omitted when it has its zero value, but a map's key is really missing.
+  const zero = typeof fieldShape === 'object' || ownField(shape, '*') !== undefined ? undefined : fieldShape
+  return (value) => test(value === undefined ? undefined : (ownField(value, field) ?? zero))
 }
 
 function compileOperator(match: Match, shape: FilterShape, regex: (pattern: string) => Predicate): Predicate {

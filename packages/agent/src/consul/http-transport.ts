@@ -4,6 +4,7 @@ import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isLoopback, parseIp } from 'hearsay/internal/base'
 import { foreignHostProblem, foreignOriginProblem } from '../http/browser-guard.ts'
+import type { RequestTimer } from '../metrics/request-times.ts'
 import { responseBody } from './response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute, type Permissions } from './route.ts'
 import { checkBodySize, type ConsulRouter, errorResponse, queryOf, type RouteMatch, routeOf } from './router.ts'
@@ -17,6 +18,8 @@ export interface Authorizer {
 
 interface Connection {
   readonly isLoopback: boolean
+  /** Whether its client already had the maximum number of connections. */
+  readonly isExcess: boolean
   /** Shared by the connection's requests, because creating a signal costs as much as answering from a cache. */
   readonly closed: AbortController
   /** The requests whose responses have not been sent completely. */
@@ -26,6 +29,7 @@ interface Connection {
 /** The time allowed for receiving a request's body, and for a client to accept a response. */
 const TRANSFER_TIMEOUT_MS = 30_000
 const MAX_PIPELINED_REQUESTS = 32
+const MAX_CONNECTIONS_PER_CLIENT = 1000
 const SHUTDOWN_GRACE_MS = 1000
 const MIN_GZIP_BYTES = 1024
 const NO_BODY = Buffer.alloc(0)
@@ -35,10 +39,14 @@ export class HttpTransport {
   readonly #router: ConsulRouter
   readonly #authorizer: Authorizer
   readonly #connections = new Map<Socket, Connection>()
+  readonly #timer: RequestTimer
+  /** The number of connections from each address other than loopback. */
+  readonly #clients = new Map<string, number>()
   #handling = 0
   #isClosing = false
 
-  constructor(router: ConsulRouter, authorizer: Authorizer) {
+  constructor(router: ConsulRouter, timer: RequestTimer, authorizer: Authorizer) {
+    this.#timer = timer
     this.#router = router
     this.#authorizer = authorizer
   }
@@ -63,15 +71,26 @@ export class HttpTransport {
   #connectionOf(socket: Socket): Connection {
     const known = this.#connections.get(socket)
     if (known !== undefined) return known
-    const ip = parseIp((socket.remoteAddress ?? '').replace(/^::ffff:/, ''))
-    const connection = { isLoopback: ip !== undefined && isLoopback(ip), closed: new AbortController(), requests: 0 }
+    const address = (socket.remoteAddress ?? '').replace(/^::ffff:/, '')
+    const ip = parseIp(address)
+    const isLocal = ip !== undefined && isLoopback(ip)
+    const isExcess = !isLocal && this.#countClient(address, 1) > MAX_CONNECTIONS_PER_CLIENT
+    const connection = { isLoopback: isLocal, isExcess, closed: new AbortController(), requests: 0 }
     setMaxListeners(0, connection.closed.signal)
     this.#connections.set(socket, connection)
     socket.once('close', () => {
       this.#connections.delete(socket)
+      if (!isLocal) this.#countClient(address, -1)
       connection.closed.abort()
     })
     return connection
+  }
+
+  #countClient(address: string, change: number): number {
+    const count = (this.#clients.get(address) ?? 0) + change
+    if (count === 0) this.#clients.delete(address)
+    else this.#clients.set(address, count)
+    return count
   }
 
   async #respond(
@@ -84,10 +103,13 @@ export class HttpTransport {
     const { isLoopback, closed } = connection
     const hasBody = headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0'
     const query = queryOf(url)
+    const startedAt = performance.now()
     let result: ConsulResponse
     this.#handling++
     try {
       if (this.#isClosing) throw new ConsulError(503, 'The agent is shutting down')
+      if (connection.isExcess)
+        throw new ConsulError(429, `Your address has more than ${MAX_CONNECTIONS_PER_CLIENT} connections to this agent`)
       const permissions = this.#authorizer.permissionsOf({ query, headers, isLoopback })
       // A web page has no token, so a client with a token may use any host name.
       const hostProblem =
@@ -105,7 +127,8 @@ export class HttpTransport {
     }
     try {
       const mayCompress = !isLoopback && /\bgzip\b(?!;q=0(?:$|,))/.test(headers['accept-encoding'] ?? '')
-      if (this.#isClosing) response.shouldKeepAlive = false
+      if (this.#isClosing || connection.isExcess) response.shouldKeepAlive = false
+      this.#timer.add(match.routes[0]?.path ?? '', method, String(result.status ?? 200), performance.now() - startedAt)
       await send(response, result, query.has('pretty'), mayCompress, () => connection.requests--)
     } finally {
       this.#handling--
@@ -164,9 +187,8 @@ async function send(
   const { status = 200 } = result
   let { body, type } = responseBody(result, isPretty)
   const headers: OutgoingHttpHeaders = { ...result.headers }
-  const has = (name: string): boolean => Object.keys(headers).some((key) => key.toLowerCase() === name)
-  if (type !== undefined && !has('content-type')) headers['Content-Type'] = type
-  if (result.json === undefined && !has('x-content-type-options')) headers['X-Content-Type-Options'] = 'nosniff'
+  if (type !== undefined && !Object.keys(headers).some((name) => /^content-type$/i.test(name)))
+    headers['Content-Type'] = type
   if (!(body instanceof Uint8Array)) {
     const stream = body
     response.writeHead(status, headers).flushHeaders()

@@ -5,8 +5,12 @@ import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute 
 /** A request before it is routed. */
 export type ConsulCall = Omit<ConsulRequest, 'rest' | 'query'>
 
-/** Sends a request with `?dc=` to another datacenter. */
-export type Forward = (datacenter: string, request: ConsulRequest) => ConsulResponse | Promise<ConsulResponse>
+/** Sends a request with `?dc=` to another datacenter. It may call `route.handle` instead, to answer from a replica. */
+export type Forward = (
+  datacenter: string,
+  request: ConsulRequest,
+  route: ConsulRoute,
+) => ConsulResponse | Promise<ConsulResponse>
 
 /** The routes of a path, and the rest of the path after their prefix. */
 export interface RouteMatch {
@@ -35,13 +39,13 @@ export class ConsulRouter {
   forward: Forward = () => {
     throw new ConsulError(500, 'No path to datacenter')
   }
-  readonly #datacenter: () => string
+  readonly #datacenter: string
   readonly #logger: Logger
   readonly #routes = new Map<string, ConsulRoute[]>()
   /** Sorted by decreasing length. */
   #prefixes: string[] = []
 
-  constructor(datacenter: () => string, logger: Logger) {
+  constructor(datacenter: string, logger: Logger) {
     this.#datacenter = datacenter
     this.#logger = logger
   }
@@ -69,8 +73,8 @@ export class ConsulRouter {
       checkBodySize(route, call.body.length)
       const request = toRequest(call, match.rest)
       const datacenter = route.isForwarded === true ? request.query.get('dc') : null
-      const isLocal = !datacenter || datacenter.toLowerCase() === this.#datacenter()
-      return await (isLocal ? route.handle(request) : this.forward(datacenter.toLowerCase(), request))
+      const isLocal = !datacenter || datacenter.toLowerCase() === this.#datacenter
+      return await (isLocal ? route.handle(request) : this.forward(datacenter.toLowerCase(), request, route))
     } catch (error) {
       const isExpected = error instanceof ConsulError || (error instanceof Error && 'code' in error)
       const fields = { method: call.method, route: match?.routes[0]?.path, error: errorMessage(error) } // no token

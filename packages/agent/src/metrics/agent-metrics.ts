@@ -3,7 +3,7 @@ import type { DnsStats } from '../dns/dns-server.ts'
 import { VERSION } from '../version.ts'
 import { Beacons } from './beacons.ts'
 import { FAMILIES, MEMBERLIST_CLIENT, HISTOGRAMS } from './families.ts'
-import type { MetricFamily, MetricsSnapshot } from './family.ts'
+import type { Labels, MetricFamily, MetricsSnapshot } from './family.ts'
 import { observeFamilies, type OpenTelemetryMeter } from './open-telemetry.ts'
 import type { SnapshotRegistry } from './registry.ts'
 import { RequestTimer } from './request-times.ts'
@@ -44,6 +44,12 @@ export class AgentMetrics {
     const registry = await this.#registry
     this.#beacons.onScrape()
     return { contentType: registry.contentType, text: await registry.render(this.#snapshot()) }
+  }
+
+  /** Returns the current value of every gauge and counter. */
+  series(): (readonly [name: string, labels: Labels, value: number])[] {
+    const snapshot = this.#snapshot()
+    return this.#families.flatMap(({ name, read }) => read(snapshot).map((each) => [name, ...each] as const))
   }
 
   /** Exports gauges and counters through OpenTelemetry. @returns A function that stops the export. */

@@ -1,0 +1,116 @@
+import type { CatalogNode, HealthCheck, ServiceInstance } from 'hearsay/plugins'
+import type { FilterShape } from './filter.ts'
+
+/** Converts a node to Consul's format. */
+export function nodeJson(node: CatalogNode): object {
+  const { createIndex: CreateIndex, modifyIndex: ModifyIndex } = node
+  return { ...nodeFields(node), Meta: node.meta, CreateIndex, ModifyIndex }
+}
+
+function nodeFields({ id, name, address, datacenter, taggedAddresses }: CatalogNode): object {
+  return { ID: id, Node: name, Address: address, Datacenter: datacenter, TaggedAddresses: taggedAddresses }
+}
+
+/** Converts an instance to Consul's format, without its node and its checks. */
+export function serviceJson(instance: ServiceInstance): Readonly<Record<string, unknown>> & { readonly ID: string } {
+  const tagged = Object.entries(instance.taggedAddresses).map(
+    ([name, { address, port }]) => [name, { Address: address, Port: port }] as const,
+  )
+  return {
+    ID: instance.id,
+    Service: instance.name,
+    Tags: instance.tags,
+    Address: instance.address,
+    TaggedAddresses: tagged.length === 0 ? undefined : Object.fromEntries(tagged),
+    Meta: instance.meta,
+    Port: instance.port,
+    Weights: { Passing: instance.weights.passing, Warning: instance.weights.warning },
+    EnableTagOverride: instance.enableTagOverride,
+    Proxy: { MeshGateway: {}, Expose: {} },
+    Connect: {},
+    CreateIndex: instance.createIndex,
+    ModifyIndex: instance.modifyIndex,
+  }
+}
+
+/** Converts an instance to an entry of `/v1/catalog/service`, in which the service's fields have a prefix. */
+export function catalogServiceJson(instance: ServiceInstance): {
+  readonly ServiceName: string
+  readonly ServiceTags: readonly string[]
+} {
+  const { Service: _name, Tags: _tags, CreateIndex, ModifyIndex, ...fields } = serviceJson(instance)
+  const { node, name: ServiceName, tags: ServiceTags } = instance
+  const service = { ServiceKind: '', ServiceName, ServiceTags, ...prefixed(fields), CreateIndex, ModifyIndex }
+  return { ...nodeFields(node), ...{ NodeMeta: node.meta }, ...service }
+}
+
+/** Converts an instance to an entry of `/v1/health/service`. */
+export function healthServiceJson(instance: ServiceInstance): object {
+  const { node } = instance
+  return {
+    Node: nodeJson(node),
+    Service: serviceJson(instance),
+    Checks: [...checksJson(node), ...checksJson(node, instance)],
+  }
+}
+
+/** A check in Consul's format. */
+export interface CheckJson {
+  readonly CheckID: string
+  readonly Status: string
+}
+
+/** Converts the checks of an instance, or else those of the node itself. */
+export function checksJson(node: CatalogNode, instance?: ServiceInstance): CheckJson[] {
+  const { checks, createIndex, modifyIndex } = instance ?? node
+  return checks.map(({ id, name, status, notes, output, type }: HealthCheck) => ({
+    Node: node.name,
+    CheckID: id,
+    Name: name,
+    Status: status,
+    Notes: notes,
+    Output: output,
+    ServiceID: instance?.id ?? '',
+    ServiceName: instance?.name ?? '',
+    ServiceTags: instance?.tags ?? [],
+    Type: type,
+    Definition: {},
+    CreateIndex: createIndex,
+    ModifyIndex: modifyIndex,
+  }))
+}
+
+function prefixed<T>(fields: Readonly<Record<string, T>>): Record<string, T> {
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [`Service${name}`, value]))
+}
+
+const MAP = { '*': '' }
+const NODE_FIELDS = { ID: '', Node: '', Address: '', Datacenter: '', TaggedAddresses: MAP }
+const SERVICE_FIELDS = {
+  Kind: '',
+  ID: '',
+  Tags: [''],
+  Address: '',
+  TaggedAddresses: { '*': { Address: '', Port: 0 } },
+  Meta: MAP,
+  Port: 0,
+  Weights: { Passing: 0, Warning: 0 },
+  EnableTagOverride: false,
+  Connect: { Native: false },
+}
+const node = { ...NODE_FIELDS, Meta: MAP }
+const service = { ...SERVICE_FIELDS, Service: '' }
+const check = {
+  ...{ Node: '', CheckID: '', Name: '', Status: '', Notes: '', Output: '', Type: '' },
+  ...{ ServiceID: '', ServiceName: '', ServiceTags: [''] },
+}
+
+/** The fields that `?filter` can select in each kind of entry. */
+export const SHAPES: Readonly<Record<'node' | 'service' | 'check' | 'catalogService' | 'healthService', FilterShape>> =
+  {
+    node,
+    service,
+    check,
+    catalogService: { ...NODE_FIELDS, NodeMeta: MAP, ServiceName: '', ...prefixed<FilterShape>(SERVICE_FIELDS) },
+    healthService: { Node: node, Service: service, Checks: [check] },
+  }

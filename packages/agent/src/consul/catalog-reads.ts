@@ -1,0 +1,148 @@
+import type { CatalogResource, CatalogView } from 'hearsay/plugins'
+import type { AgentNode } from '../options.ts'
+import { type BlockingQueries, type Subscribe, Watchers } from './blocking.ts'
+import { CatalogSelection } from './catalog-selection.ts'
+import { isConsistentRead } from './query.ts'
+import { CachedJson } from './response-body.ts'
+import { ConsulError, type ConsulRequest, type ConsulResponse } from './route.ts'
+
+/** What a response depends on. `all` is the whole catalog. */
+export type Dependency = CatalogResource | 'all'
+
+/** Returns the copy of the catalog from which a request is answered. */
+export type ViewSource = (request: ConsulRequest, dependency: Dependency) => CatalogView | Promise<CatalogView>
+
+/** Computes the JSON of a response. It must read the view before its first `await`. */
+export type Render = (selection: CatalogSelection, request: ConsulRequest) => unknown
+
+interface Rendered {
+  /** The index at which the body last changed. */
+  readonly index: number
+  readonly json: CachedJson
+  readonly isFilteredByAcl: boolean
+}
+
+interface CacheEntry {
+  readonly viewIndex: number
+  readonly rendered: Promise<Rendered>
+  bytes: number
+}
+
+const READY_TIMEOUT_MS = 3000
+const MAX_CACHE_BYTES = 16 << 20
+const ENTRY_OVERHEAD_BYTES = 512
+/** The parameters that change a body. `?near` is missing, because round-trip times change without an index. */
+const BODY_PARAMETERS: ReadonlySet<string> = new Set(['tag', 'passing', 'filter', 'node-meta', 'service'])
+
+/**
+ * Answers reads of the catalog. A body is rendered once for each change, and shared by all requests that ask the same
+ * question. Its index changes only if the body does, so a change that a query filters out does not wake its watchers.
+ */
+export class CatalogReads {
+  /** The strong store and federation wrap this function, to answer some requests from their own views. */
+  viewOf: ViewSource = (request) => this.#localView(request)
+  readonly #node: AgentNode
+  readonly #blocking: BlockingQueries
+  readonly #views = new WeakMap<CatalogView, { readonly id: number; readonly watchers: Watchers<Dependency> }>()
+  /** In the order of rendering. */
+  readonly #cache = new Map<string, CacheEntry>()
+  #cacheBytes = 0
+  #nextViewId = 0
+
+  constructor(node: AgentNode, blocking: BlockingQueries) {
+    this.#node = node
+    this.#blocking = blocking
+  }
+
+  /** Runs a blocking query. @param path - The route's path, which identifies `render` in the cache. */
+  async answer(request: ConsulRequest, path: string, dependency: Dependency, render: Render): Promise<ConsulResponse> {
+    const view = await this.viewOf(request, dependency)
+    const { id, watchers } = this.#stateOf(view)
+    const key = cacheKey(id, path, request)
+    const subscribe: Subscribe = (wake) => watchers.on(dependency)(wake)
+    let latest: Rendered
+    const index = async (): Promise<number> => {
+      const viewIndex = dependency === 'all' ? view.index : view.indexOf(dependency)
+      latest = await this.#cached(key, viewIndex, () => renderBody(view, request, render))
+      return latest.index
+    }
+    return this.#blocking.run(request, { index, subscribe }, async () => {
+      const near = request.query.get('near')
+      const { json, isFilteredByAcl } = near
+        ? await renderBody(view, request, render, this.#distanceFrom(near))
+        : latest
+      return isFilteredByAcl ? { json, headers: { 'X-Consul-Results-Filtered-By-ACLs': 'true' } } : { json }
+    })
+  }
+
+  #localView(request: ConsulRequest): CatalogView | Promise<CatalogView> {
+    if (isConsistentRead(request))
+      throw new ConsulError(500, 'consistent reads need a strong store: set "strongStore", or omit ?consistent')
+    const { catalog } = this.#node
+    if (catalog.isReady) return catalog.view
+    return catalog.ready({ timeoutMs: READY_TIMEOUT_MS, signal: request.signal }).then(() => catalog.view)
+  }
+
+  #stateOf(view: CatalogView): { readonly id: number; readonly watchers: Watchers<Dependency> } {
+    const known = this.#views.get(view)
+    if (known !== undefined) return known
+    const state = { id: this.#nextViewId++, watchers: new Watchers<Dependency>() }
+    this.#views.set(view, state)
+    view.subscribe((changed) => {
+      for (const dependency of [...changed, 'all' as const]) state.watchers.wake(dependency)
+    })
+    return state
+  }
+
+  #distanceFrom(near: string): (node: string) => number {
+    const origin = near === '_agent' ? this.#node.name : near
+    return (name) => (name === origin ? 0 : (this.#node.rtt(name, origin) ?? Number.MAX_VALUE))
+  }
+
+  #cached(key: string, viewIndex: number, render: () => Promise<Omit<Rendered, 'index'>>): Promise<Rendered> {
+    const old = this.#cache.get(key)
+    if (old?.viewIndex === viewIndex) return old.rendered
+    const update = async (): Promise<Rendered> => {
+      const [body, previous] = await Promise.all([render(), old?.rendered.catch(() => undefined)])
+      if (this.#cache.get(key) === entry) this.#charge(entry, key.length + body.json.bytes.length)
+      return previous?.json.bytes.equals(body.json.bytes) === true ? previous : { ...body, index: viewIndex }
+    }
+    const entry: CacheEntry = { viewIndex, bytes: 0, rendered: update() }
+    entry.rendered.catch(() => this.#cache.get(key) === entry && this.#evict(key))
+    this.#evict(key)
+    this.#cache.set(key, entry)
+    return entry.rendered
+  }
+
+  #charge(entry: CacheEntry, bytes: number): void {
+    entry.bytes = bytes + ENTRY_OVERHEAD_BYTES
+    this.#cacheBytes += entry.bytes
+    for (const [key, oldest] of this.#cache) {
+      if (this.#cacheBytes <= MAX_CACHE_BYTES) return
+      if (oldest !== entry) this.#evict(key)
+    }
+  }
+
+  #evict(key: string): void {
+    this.#cacheBytes -= this.#cache.get(key)?.bytes ?? 0
+    this.#cache.delete(key)
+  }
+}
+
+function cacheKey(viewId: number, path: string, { rest, query, permissions }: ConsulRequest): string {
+  const readsAll = permissions.allows('service', '', 'read') && permissions.allows('node', '', 'read')
+  const parts: unknown[] = [viewId, path, rest, readsAll || permissions.rules]
+  query.forEach((value, name) => BODY_PARAMETERS.has(name) && parts.push(name, value))
+  return JSON.stringify(parts)
+}
+
+async function renderBody(
+  view: CatalogView,
+  request: ConsulRequest,
+  render: Render,
+  distance?: (node: string) => number,
+): Promise<Omit<Rendered, 'index'>> {
+  const selection = new CatalogSelection(view, request, distance)
+  const json = new CachedJson(await render(selection, request))
+  return { json, isFilteredByAcl: selection.isFilteredByAcl }
+}

@@ -1,0 +1,146 @@
+import { selectInstances } from 'hearsay/internal'
+import type { CatalogNode, ServiceInstance } from 'hearsay/plugins'
+import { requireSomeRead } from './acl.ts'
+import {
+  catalogServiceJson,
+  type CheckJson,
+  checksJson,
+  healthServiceJson,
+  nodeJson,
+  serviceJson,
+  SHAPES,
+} from './catalog-json.ts'
+import type { CatalogReads, Dependency, Render } from './catalog-reads.ts'
+import type { CatalogSelection } from './catalog-selection.ts'
+import { applyFilter } from './filter.ts'
+import { prometheusTargets } from './prometheus-targets.ts'
+import { booleanParam, requireRest } from './query.ts'
+import type { ConsulRequest, ConsulRoute } from './route.ts'
+
+/** Authorizes a request, and returns what its response depends on. */
+type Scope = (request: ConsulRequest) => Dependency
+
+/** Returns the routes that read the catalog: `/v1/catalog`, `/v1/health` and `/v1/sd/prometheus`. */
+export function catalogRoutes(reads: CatalogReads): ConsulRoute[] {
+  const route = (path: string, scope: Scope, render: Render): ConsulRoute => ({
+    methods: ['GET'],
+    path,
+    isForwarded: true,
+    handle: (request) => reads.answer(request, path, scope(request), render),
+  })
+  return [
+    route('/v1/catalog/nodes', allNodes, (selection, request) =>
+      applyFilter(request, selection.nodes().map(nodeJson), SHAPES.node),
+    ),
+    route('/v1/catalog/services', allServices, listServices),
+    route('/v1/catalog/service/', oneService, (selection, request) =>
+      applyFilter(request, instancesOf(selection, request).map(catalogServiceJson), SHAPES.catalogService),
+    ),
+    route('/v1/catalog/node/', oneNode, async (selection, request) => {
+      const { Node, Services } = await nodeServices(selection, request)
+      return Node && { Node, Services: Object.fromEntries((Services ?? []).map((service) => [service.ID, service])) }
+    }),
+    route('/v1/catalog/node-services/', oneNode, nodeServices),
+    route('/v1/health/service/', oneService, (selection, request) => {
+      const instances = instancesOf(selection, request, booleanParam(request, 'passing'))
+      return applyFilter(request, instances.map(healthServiceJson), SHAPES.healthService)
+    }),
+    route('/v1/health/checks/', oneService, (selection, request) => {
+      const instances = selection.instances(selection.view.instances(request.rest))
+      const checks = instances.flatMap((instance) => checksJson(instance.node, instance))
+      return applyFilter(request, checks, SHAPES.check)
+    }),
+    route('/v1/health/node/', oneNode, (selection, request) => {
+      const node = selection.view.node(request.rest)
+      return applyFilter(request, node === undefined ? [] : checksOn(selection, node), SHAPES.check)
+    }),
+    route('/v1/health/state/', allChecks, (selection, request) => {
+      const state = request.rest.toLowerCase()
+      const checks = selection.nodes().flatMap((node) => checksOn(selection, node))
+      const inState = checks.filter(({ Status }) => state === 'any' || Status === state)
+      return applyFilter(request, inState, SHAPES.check)
+    }),
+    route('/v1/sd/prometheus', allInstances, (selection, request) => {
+      const wanted = request.query.getAll('service').filter((name) => name !== '')
+      const names = wanted.length > 0 ? wanted : [...selection.view.services().keys()]
+      const passing = booleanParam(request, 'passing')
+      return [...new Set(names.map((name) => name.toLowerCase()))]
+        .flatMap((rest) => instancesOf(selection, { ...request, rest }, passing))
+        .map(prometheusTargets)
+    }),
+  ]
+}
+
+function allNodes({ permissions }: ConsulRequest): Dependency {
+  requireSomeRead(permissions, 'node')
+  return 'nodes'
+}
+
+function allServices({ permissions, query }: ConsulRequest): Dependency {
+  requireSomeRead(permissions, 'service')
+  if (!query.has('node-meta') && !query.get('filter')) return 'services'
+  requireSomeRead(permissions, 'node')
+  return 'all'
+}
+
+function allInstances({ permissions }: ConsulRequest): Dependency {
+  requireSomeRead(permissions, 'service')
+  requireSomeRead(permissions, 'node')
+  return 'all'
+}
+
+function allChecks(request: ConsulRequest): Dependency {
+  requireRest(request, 'check state')
+  requireSomeRead(request.permissions, 'node')
+  return request.query.has('node-meta') ? 'all' : 'checks'
+}
+
+function oneService(request: ConsulRequest): Dependency {
+  const name = requireRest(request, 'service name')
+  request.permissions.require('service', name, 'read')
+  requireSomeRead(request.permissions, 'node')
+  return `service:${name.toLowerCase()}`
+}
+
+function oneNode(request: ConsulRequest): Dependency {
+  const name = requireRest(request, 'node name')
+  request.permissions.require('node', name, 'read')
+  return `node:${name}`
+}
+
+function instancesOf(selection: CatalogSelection, { rest, query }: ConsulRequest, passing = false): ServiceInstance[] {
+  const tags = query.getAll('tag')
+  return selection.instances(selectInstances(selection.view.instances(rest), { tags, passing }, () => undefined))
+}
+
+async function listServices(selection: CatalogSelection, request: ConsulRequest): Promise<object> {
+  const { view } = selection
+  if (!request.query.has('node-meta') && !request.query.get('filter'))
+    return Object.fromEntries([...view.services()].filter(([name]) => selection.mayRead('service', name)))
+  const instances = selection.nodes().flatMap(({ name }) => selection.instances(view.instancesOn(name)))
+  const entries = await applyFilter(request, instances.map(catalogServiceJson), SHAPES.catalogService)
+  const tags = new Map<string, Set<string>>()
+  for (const { ServiceName, ServiceTags } of entries) {
+    const union = tags.get(ServiceName) ?? new Set()
+    for (const tag of ServiceTags) union.add(tag)
+    tags.set(ServiceName, union)
+  }
+  return Object.fromEntries([...tags.keys()].sort().map((name) => [name, [...(tags.get(name) ?? [])].sort()]))
+}
+
+async function nodeServices(
+  selection: CatalogSelection,
+  request: ConsulRequest,
+): Promise<{ Node: object | null; Services: readonly { readonly ID: string }[] | null }> {
+  const node = selection.view.node(request.rest)
+  const instances = selection.instances(selection.view.instancesOn(request.rest))
+  const Services = await applyFilter(request, instances.map(serviceJson), SHAPES.service)
+  return node === undefined ? { Node: null, Services: null } : { Node: nodeJson(node), Services }
+}
+
+/** Returns the checks of a node and of its instances, sorted by id as Consul sorts them. */
+function checksOn(selection: CatalogSelection, node: CatalogNode): CheckJson[] {
+  const instances = selection.instances(selection.view.instancesOn(node.name))
+  const checks = [...checksJson(node), ...instances.flatMap((instance) => checksJson(node, instance))]
+  return checks.sort((a, b) => (a.CheckID.toLowerCase() < b.CheckID.toLowerCase() ? -1 : 1))
+}

@@ -1,0 +1,49 @@
+import type { CatalogNode, CatalogView, ServiceInstance } from 'hearsay/plugins'
+import type { ConsulRequest } from './route.ts'
+
+/** The part of the catalog that a request may see and has asked for with `?node-meta`, in the order of `?near`. */
+export class CatalogSelection {
+  readonly view: CatalogView
+  /** Whether the request's token has hidden anything. */
+  isFilteredByAcl = false
+  readonly #request: ConsulRequest
+  readonly #nodeMeta: readonly (readonly [string, string])[]
+  readonly #distance: ((node: string) => number) | undefined
+
+  constructor(view: CatalogView, request: ConsulRequest, distance?: (node: string) => number) {
+    this.view = view
+    this.#request = request
+    this.#distance = distance
+    this.#nodeMeta = request.query.getAll('node-meta').map((pair) => {
+      const [key = '', ...value] = pair.split(':')
+      return [key, value.join(':')]
+    })
+  }
+
+  nodes(nodes: readonly CatalogNode[] = this.view.nodes()): CatalogNode[] {
+    const selected = nodes.filter((node) => this.#hasNode(node))
+    return this.#sort(selected, ({ name }) => name)
+  }
+
+  instances(instances: readonly ServiceInstance[]): ServiceInstance[] {
+    const selected = instances.filter(({ name, node }) => this.#hasNode(node) && this.mayRead('service', name))
+    return this.#sort(selected, ({ node }) => node.name)
+  }
+
+  mayRead(resource: 'node' | 'service', name: string): boolean {
+    const isAllowed = this.#request.permissions.allows(resource, name, 'read')
+    this.isFilteredByAcl ||= !isAllowed
+    return isAllowed
+  }
+
+  #hasNode({ name, meta }: CatalogNode): boolean {
+    return this.#nodeMeta.every(([key, value]) => meta[key] === value) && this.mayRead('node', name)
+  }
+
+  #sort<T>(items: T[], nodeOf: (item: T) => string): T[] {
+    const distance = this.#distance
+    if (distance === undefined) return items
+    const measured = items.map((item) => ({ item, ms: distance(nodeOf(item)) }))
+    return measured.sort((a, b) => a.ms - b.ms).map(({ item }) => item)
+  }
+}

@@ -1,0 +1,114 @@
+import type { HearsayNode, KeyReport, Member } from 'hearsay'
+import { coordinateBody } from 'hearsay/internal'
+import { errorMessage } from 'hearsay/internal/base'
+import { memberBody } from '../rpc/member-body.ts'
+import { requireSomeRead } from './acl.ts'
+import { jsonBody } from './json-body.ts'
+import { booleanParam, requireRest } from './query.ts'
+import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from './route.ts'
+import type { ConsulContext, ConsulTarget } from './target.ts'
+
+/** The release of Consul whose API is emulated. Clients choose features by it. */
+export const CONSUL_VERSION = '1.17.0'
+
+const MEMBER_STATUS = { alive: 1, suspect: 1, leaving: 2, left: 3, failed: 4 } as const
+
+/** Converts a member to Consul's format. `consul members` fills its columns from the added tags. */
+export function memberJson(member: Member, datacenter: string): object {
+  const Tags = {
+    role: 'node',
+    dc: datacenter,
+    segment: '',
+    build: `${CONSUL_VERSION}:hearsay`,
+    vsn: '2',
+    ...member.tags,
+  }
+  return { ...memberBody(member), Addr: member.host, Tags, Status: MEMBER_STATUS[member.status] }
+}
+
+/** Returns the routes for membership, datacenters, coordinates and encryption keys. */
+export function clusterRoutes(api: ConsulContext, { node }: ConsulTarget): ConsulRoute[] {
+  const { datacenter } = node.catalog.view
+  /** Every read needs permission to see nodes. */
+  const read = (path: string, isForwarded: boolean, json: (request: ConsulRequest) => unknown): ConsulRoute => ({
+    methods: ['GET'],
+    path,
+    isForwarded,
+    handle: async (request) => {
+      requireSomeRead(request.permissions, 'node')
+      return { json: await json(request) }
+    },
+  })
+  const coordinates = (request: ConsulRequest, names: readonly string[]): Promise<ConsulResponse> => {
+    requireSomeRead(request.permissions, 'node')
+    // Coordinates change with every probe, so a blocking query returns the latest ones at its timeout.
+    return api.blocking.run(request, { index: () => 1, subscribe: () => () => {} }, () => {
+      const json = names.flatMap((Node) => {
+        const coordinate = request.permissions.allows('node', Node, 'read') ? node.coordinate(Node) : undefined
+        return coordinate === undefined ? [] : [{ Node, Segment: '', Coord: coordinateBody(coordinate) }]
+      })
+      return request.rest !== '' && json.length === 0 ? { status: 404 } : { json }
+    })
+  }
+  const allNames = (): string[] => node.members().map(({ name }) => name)
+  return [
+    read('/v1/status/leader', true, async () => (await api.servers()).leader),
+    read('/v1/status/peers', true, async () => (await api.servers()).peers),
+    read('/v1/catalog/datacenters', false, () => api.datacenters()),
+    read('/v1/coordinate/datacenters', false, () => []),
+    read('/v1/agent/members', false, (request) =>
+      (booleanParam(request, 'wan') ? (api.wan()?.members() ?? []) : node.members())
+        .filter(({ name }) => request.permissions.allows('node', name, 'read'))
+        .map((member) => memberJson(member, datacenter)),
+    ),
+    { methods: ['GET'], path: '/v1/coordinate/nodes', isForwarded: true, handle: (r) => coordinates(r, allNames()) },
+    {
+      methods: ['GET'],
+      path: '/v1/coordinate/node/',
+      isForwarded: true,
+      handle: (request) => coordinates(request, [requireRest(request, 'node name')]),
+    },
+    { methods: ['PUT'], path: '/v1/agent/join/', handle: (request) => join(request, node, api) },
+    { methods: ['PUT'], path: '/v1/agent/force-leave/', handle: (request) => forceLeave(request, node) },
+    {
+      methods: ['GET', 'POST', 'PUT', 'DELETE'],
+      path: '/v1/operator/keyring',
+      handle: (request) => keyring(request, node, datacenter),
+    },
+  ]
+}
+
+async function join(request: ConsulRequest, node: HearsayNode, api: ConsulContext): Promise<ConsulResponse> {
+  request.permissions.require('agent', node.name, 'write')
+  const pool = booleanParam(request, 'wan') ? api.wan() : node
+  if (pool === undefined) throw new ConsulError(500, 'This agent is not a gateway, so it has no WAN pool to join')
+  const { joined, failed } = await pool.join(requireRest(request, 'address'))
+  if (joined.length > 0) return {}
+  throw new ConsulError(500, failed.map(({ address, reason }) => `Failed to join ${address}: ${reason}`).join('\n'))
+}
+
+async function forceLeave(request: ConsulRequest, node: HearsayNode): Promise<ConsulResponse> {
+  request.permissions.require('operator', '', 'write')
+  const name = requireRest(request, 'node name')
+  if (node.member(name) === undefined) throw new ConsulError(500, `agent: No node found with name '${name}'`)
+  await node.remove(name, { prune: request.query.has('prune'), force: true })
+  return {}
+}
+
+const KEY_ACTIONS = { POST: 'install', PUT: 'use', DELETE: 'remove' } as const
+
+async function keyring(request: ConsulRequest, { keys }: HearsayNode, datacenter: string): Promise<ConsulResponse> {
+  const action = KEY_ACTIONS[request.method as keyof typeof KEY_ACTIONS] as 'install' | 'use' | 'remove' | undefined
+  const reveal = request.query.has('raw')
+  request.permissions.require('operator', '', action !== undefined || reveal ? 'write' : 'read')
+  const pending = action === undefined ? keys.list({ reveal }) : keys[action](jsonBody(request).string('Key') ?? '')
+  const report: KeyReport = await pending.catch((error: unknown) => {
+    throw new ConsulError(500, errorMessage(error))
+  })
+  const errors = Object.entries(report.errors).map(([name, reason]) => `${name}: ${reason}`)
+  if (errors.length > 0)
+    throw new ConsulError(500, `${errors.length}/${report.expected} nodes reported failure\n${errors.join('\n')}`)
+  if (action !== undefined) return {}
+  const { keys: Keys, primaryKeys: PrimaryKeys, expected: NumNodes } = report
+  return { json: [{ WAN: false, Datacenter: datacenter, Segment: '', Keys, PrimaryKeys, NumNodes }] }
+}

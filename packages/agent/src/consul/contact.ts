@@ -1,0 +1,43 @@
+import type { HearsayNode } from 'hearsay'
+import type { Contact } from './blocking.ts'
+
+const SAMPLE_INTERVAL_MS = 1000
+/** A member that failed longer ago no longer counts as a sign of a partition. */
+const RECENT_FAILURE_MS = 300_000
+
+/** Tracks the agent's contact with the cluster. It samples once a second, from the first time that it is asked. */
+export class ContactMonitor {
+  readonly #node: HearsayNode
+  readonly #failedAt = new Map<string, number>()
+  #packets = -1
+  #heardAt = 0
+  #contact: Contact | undefined
+
+  constructor(node: HearsayNode) {
+    this.#node = node
+    node.on('fail', ({ name }) => this.#failedAt.set(name, performance.now()))
+    node.on('reap', ({ name }) => this.#failedAt.delete(name))
+  }
+
+  get contact(): Contact {
+    return this.#contact ?? this.#sample()
+  }
+
+  #sample(): Contact {
+    const node = this.#node
+    const now = performance.now()
+    const members = node.members()
+    const live = members.filter(({ status }) => status === 'alive' || status === 'suspect').length
+    const lost = members.filter(
+      ({ name, status }) => status === 'failed' && now - (this.#failedAt.get(name) ?? -Infinity) < RECENT_FAILURE_MS,
+    ).length
+    const { packetsReceived } = node.stats()
+    if (packetsReceived !== this.#packets || live + lost <= 1) [this.#packets, this.#heardAt] = [packetsReceived, now]
+    this.#contact = {
+      isConnected: live >= lost && node.partition?.mayWrite !== false,
+      lastContactMs: now - this.#heardAt,
+    }
+    setTimeout(() => node.isClosed || this.#sample(), SAMPLE_INTERVAL_MS).unref()
+    return this.#contact
+  }
+}

@@ -1,0 +1,26 @@
+import type { HearsayNode } from 'hearsay'
+import type { RecentLog } from '../log/recent-log.ts'
+import type { AgentMetrics } from '../metrics/agent-metrics.ts'
+import type { AgentNode } from '../options.ts'
+import type { BlockingQueries } from './blocking.ts'
+
+/** The parts of the agent that the Consul-compatible API uses. */
+export interface ConsulTarget {
+  readonly node: AgentNode
+  readonly log: RecentLog
+  readonly metrics: AgentMetrics
+  reload(): Promise<unknown>
+  /** Leaves the cluster, then stops the agent. */
+  leave(): Promise<unknown>
+}
+
+/** What the routes learn from the agent's optional features. Each feature replaces its functions. */
+export interface ConsulContext {
+  readonly blocking: BlockingQueries
+  /** The answers of `/v1/status`, from a strong store. */
+  servers: () => Promise<{ readonly leader: string; readonly peers: readonly string[] }>
+  /** The datacenters that federation knows, nearest first. */
+  datacenters: () => readonly string[] | Promise<readonly string[]>
+  /** The WAN pool of a gateway. */
+  wan: () => Pick<HearsayNode, 'members' | 'join'> | undefined
+}

@@ -1,0 +1,134 @@
+import { randomUUID } from 'node:crypto'
+import type { Logger } from 'hearsay'
+import {
+  assertWithinStepLimit,
+  blob,
+  compileExpression,
+  int,
+  MsgpackReader,
+  MsgpackWriter,
+  struct,
+  text,
+} from 'hearsay/internal'
+import { errorMessage } from 'hearsay/internal/base'
+import type { AgentNode } from '../options.ts'
+import { requireSomeRead } from './acl.ts'
+import { type BlockingQueries, Watchers } from './blocking.ts'
+import { requireRest, uint64Param } from './query.ts'
+import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from './route.ts'
+
+/** The payload of the Serf event that carries a Consul event: its name, payload, node, service and tag filters. */
+interface WireEvent {
+  ID: string
+  n: string
+  p: Uint8Array
+  nf: string
+  sf: string
+  tf: string
+  v: number
+}
+
+const WIRE_EVENT = struct<WireEvent>([
+  ['ID', text],
+  ['n', text],
+  ['p', blob, 'omit-empty'],
+  ['nf', text, 'omit-empty'],
+  ['sf', text, 'omit-empty'],
+  ['tf', text, 'omit-empty'],
+  ['v', int],
+])
+
+const PREFIX = 'consul:event:'
+/** Consul agents that receive this event run a command. */
+const REMOTE_EXEC = '_rexec'
+const MAX_EVENTS = 256
+const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/
+
+/** Consul's user events. They have Consul's encoding, so they also reach Consul agents in the same gossip pool. */
+export class UserEvents {
+  readonly #node: AgentNode
+  readonly #blocking: BlockingQueries
+  readonly #events: (WireEvent & { readonly ltime: number })[] = []
+  /** By event name; `''` stands for any name. */
+  readonly #watchers = new Watchers<string>()
+
+  constructor(node: AgentNode, blocking: BlockingQueries, log: Logger) {
+    this.#node = node
+    this.#blocking = blocking
+    node.on('event', ({ name, payload, ltime }) => {
+      try {
+        if (name.startsWith(PREFIX)) this.#receive(WIRE_EVENT.read(new MsgpackReader().reset(payload)), ltime)
+      } catch (error) {
+        log.debug({ event: name, error: errorMessage(error) }, 'ignored an invalid Consul event')
+      }
+    })
+  }
+
+  get routes(): ConsulRoute[] {
+    return [
+      { methods: ['PUT'], path: '/v1/event/fire/', isForwarded: true, handle: (request) => this.#fire(request) },
+      { methods: ['GET'], path: '/v1/event/list', handle: (request) => this.#list(request) },
+    ]
+  }
+
+  #fire(request: ConsulRequest): ConsulResponse {
+    const name = requireRest(request, 'name')
+    request.permissions.require('event', name, 'write')
+    if (name === REMOTE_EXEC) throw new ConsulError(400, "hearsay does not implement Consul's remote execution")
+    const [nf = '', sf = '', tf = ''] = ['node', 'service', 'tag'].map((key) => request.query.get(key) ?? '')
+    if (tf !== '' && sf === '') throw new ConsulError(500, 'Cannot provide tag filter without service filter')
+    const event = { ID: randomUUID(), n: name, p: request.body, nf, sf, tf, v: 1 }
+    compileFilters(event)
+    const writer = new MsgpackWriter()
+    WIRE_EVENT.write(writer, event)
+    this.#node.sendEvent(PREFIX + name, writer.copy(), { coalesce: false })
+    return { json: eventJson({ ...event, ltime: 0 }) }
+  }
+
+  #receive(event: WireEvent, ltime: number): void {
+    if (!UUID.test(event.ID)) throw new Error('its id is not a UUID')
+    const { node, service, tag } = compileFilters(event)
+    const { name, catalog } = this.#node
+    const hasService = (): boolean =>
+      catalog.view.instancesOn(name).some(({ id, tags }) => service(id) && (event.tf === '' || tags.some(tag)))
+    if (event.n === REMOTE_EXEC || !node(name) || (event.sf !== '' && !hasService())) return
+    if (this.#events.push({ ...event, p: event.p.slice(), ltime }) > MAX_EVENTS) this.#events.shift()
+    for (const key of ['', event.n]) this.#watchers.wake(key)
+  }
+
+  async #list(request: ConsulRequest): Promise<ConsulResponse> {
+    const { permissions, query } = request
+    requireSomeRead(permissions, 'event')
+    const name = query.get('name') ?? ''
+    const list = () =>
+      this.#events.filter(({ n }) => (name === '' || n === name) && permissions.allows('event', n, 'read'))
+    const index = (): bigint => indexOfId(list().at(-1)?.ID)
+    const seen = uint64Param(request, 'index')
+    await this.#blocking.wait(request, () => index() !== seen, this.#watchers.on(name))
+    return { json: list().map(eventJson), headers: { 'X-Consul-Index': String(index()) } }
+  }
+}
+
+function compileFilters({ nf, sf, tf }: WireEvent): Record<'node' | 'service' | 'tag', (text: string) => boolean> {
+  const compile = (kind: string, expression: string): ((text: string) => boolean) => {
+    try {
+      assertWithinStepLimit([{ expression }])
+      return expression === '' ? () => true : compileExpression(expression)
+    } catch (error) {
+      throw new ConsulError(500, `Invalid ${kind} filter: ${errorMessage(error)}`)
+    }
+  }
+  return { node: compile('node', nf), service: compile('service', sf), tag: compile('tag', tf) }
+}
+
+/** Clients compute the same number from an event's id, to skip the events that they have seen. */
+function indexOfId(id: string | undefined): bigint {
+  if (id === undefined) return 1n
+  const hex = id.replaceAll('-', '')
+  return BigInt(`0x${hex.slice(0, 16)}`) ^ BigInt(`0x${hex.slice(16)}`)
+}
+
+function eventJson({ ID, n, p, nf, sf, tf, v, ltime }: WireEvent & { readonly ltime: number }): object {
+  const Payload = p.length === 0 ? null : Buffer.from(p).toString('base64')
+  return { ID, Name: n, Payload, NodeFilter: nf, ServiceFilter: sf, TagFilter: tf, Version: v, LTime: ltime }
+}
