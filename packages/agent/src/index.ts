@@ -16,6 +16,7 @@ export type { AlertsResponse, SilencesResponse } from './http/alertmanager-route
 export type { HandlerOptions } from './handlers/handler-options.ts'
 export type { HandlerStats } from './handlers/handler-stats.ts'
 export type {
+  AgentStats,
   AggregateInfo,
   ArrivalLine,
   BroadcastLine,

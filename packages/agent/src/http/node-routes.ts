@@ -4,6 +4,7 @@ import type { HearsayNode, LeaveResult, NodeEvent } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
 import { addDnsRoutes } from '../dns/dns-routes.ts'
 import type { DnsServer } from '../dns/dns-server.ts'
+import type { AgentNode } from '../options.ts'
 import { addAlertmanagerRoutes } from './alertmanager-routes.ts'
 import { eventBody, eventsQuery, joinBody, decodePayload, removeBody, tagChangesBody, tagsBody } from './bodies.ts'
 import { addControlRoutes, type ControlTarget } from './control-routes.ts'
@@ -35,7 +36,7 @@ import { validate } from './validate.ts'
 
 /** The parts of the agent that the HTTP routes use. */
 export interface RouteTarget extends MonitorTarget, ControlTarget {
-  readonly node: HearsayNode
+  readonly node: AgentNode
   readonly stores: AgentStores
   readonly dns: DnsServer
   info(): InfoResponse

@@ -7,7 +7,6 @@ import type {
   MessageArrival,
   MessageTrace,
   NodeEvent,
-  NodeStats,
   Partition,
   PartitionView,
   PublishResult,
@@ -20,6 +19,7 @@ import type {
   UserEventDelivery,
 } from 'hearsay'
 import type { HandlerStats } from '../handlers/handler-stats.ts'
+import type { AgentNode } from '../options.ts'
 
 /** The version of the JSON API. It increases when a field is removed or changes meaning, but not when one is added. */
 export const SCHEMA = 1
@@ -34,8 +34,11 @@ export interface MembersResponse extends Versioned {
   readonly members: readonly Member[]
 }
 
+/** The counters of an agent's node. */
+export type AgentStats = ReturnType<AgentNode['stats']>
+
 /** `GET stats`. */
-export interface StatsResponse extends Versioned, NodeStats {}
+export interface StatsResponse extends Versioned, AgentStats {}
 
 /** `GET info`. */
 export interface InfoResponse extends Versioned {
@@ -59,7 +62,7 @@ export interface InfoResponse extends Versioned {
   readonly encrypted: boolean
   readonly label: string | null
   readonly tags: Readonly<Record<string, string>>
-  readonly stats: NodeStats
+  readonly stats: AgentStats
   /** Null if partition detection is disabled. */
   readonly partition: PartitionInfo | null
   /** The cluster-wide aggregates, by name. */
