@@ -1,6 +1,7 @@
 import { randomInt } from '../../packages/hearsay/src/base/rng.ts'
 import type { HearsayNode, TopicMessage } from '../../packages/hearsay/src/index.ts'
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
+import { CatalogApplication } from './catalog.ts'
 import { BROADCASTS, type History, type Process, type Published, type Subscription } from './history.ts'
 import { pick } from './plan.ts'
 import { ShardingApplication } from './sharding/application.ts'
@@ -28,6 +29,7 @@ export class Application {
   readonly seeds: readonly string[]
   readonly state: StateApplication
   readonly sharding: ShardingApplication
+  readonly catalog: CatalogApplication
   isPaused = false
   readonly #net: VirtualNetwork
   readonly #history: History
@@ -55,6 +57,8 @@ export class Application {
       memberEvents: [],
       userEvents: [],
       queries: [],
+      registered: new Map(),
+      watched: [],
       holdings: new Map(),
       mayQuarantine: false,
       load: history.processes.length + 1,
@@ -69,6 +73,8 @@ export class Application {
     history.processes.push(process)
     this.state = new StateApplication(net, history, node, process, (call, action) => this.#call(call, action))
     this.sharding = new ShardingApplication(net, history, node, process, (call, action) => this.#call(call, action))
+    this.catalog = new CatalogApplication(net, node, process)
+    this.catalog.run().catch((error: unknown) => this.#onError('watch', error))
     for (const type of MEMBER_EVENTS)
       node.on(type, (member) => process.memberEvents.push({ type, member, at: net.now }))
     node.on('event', ({ payload }) => process.userEvents.push({ id: idOf(payload), at: net.now }))
@@ -136,6 +142,7 @@ export class Application {
     else if (roll < 65) this.#sendEvent(pick([0, 450], random))
     else if (roll < 70) this.#query(randomInt(random, 3) === 0 ? pick(this.node.members(), random).name : undefined)
     else if (roll < 73) this.#call('setTags', () => this.node.setTags({ version: String(++this.process.version) }))
+    else if (roll < 82) this.#call('register', () => this.catalog.act(random))
     else this.state.act(random)
   }
 
@@ -154,6 +161,7 @@ export class Application {
       return isSynced && (isSeed || (member?.instance === instance && member.status === 'alive'))
     })
     return this.#track('leave', async () => {
+      this.catalog.beforeLeave()
       const { unconfirmed } = await this.sharding.leave()
       process.leave = { at: this.#net.now, unconfirmed, readyPeers }
       for (const { name } of unconfirmed) this.#history.ledger.excuseUnshared(name)

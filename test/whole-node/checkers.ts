@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { CATALOG_CHECKERS } from './catalog.ts'
 import {
   type Arrival,
   type Checker,
@@ -49,6 +50,7 @@ export const CHECKERS: readonly Checker[] = [
   { name: 'every gap has a cause', violations: needlessGaps },
   { name: 'prompt delivery after an absence', violations: lateMessages },
   { name: 'no history for a late subscriber', violations: oldMessages },
+  ...CATALOG_CHECKERS,
   ...STATE_CHECKERS,
   ...SHARDING_RUN_CHECKERS,
   { name: 'no errors', violations: errors },

@@ -1,5 +1,6 @@
 import { randomInt, sampleItems } from '../../packages/hearsay/src/base/rng.ts'
 import type { HearsayNode } from '../../packages/hearsay/src/index.ts'
+import { catalog } from '../../packages/hearsay/src/plugins/index.ts'
 import {
   type MemoryDisk,
   type VirtualNetwork,
@@ -210,6 +211,7 @@ export class Cluster {
       ...(isEncrypted && { key: KEY }),
       ...(regions > 1 && { region: `region-${randomInt(random, regions)}` }),
       ...(workload === 'sharding' && { plugins: shardingPlugins() as never }),
+      ...(workload === 'messages' && { plugins: [catalog()] as never }),
       ...this.#sabotage.options,
     })
     this.#sabotage.tamper?.(node, this.net)

@@ -1,3 +1,4 @@
+import type { ServiceInstance } from '../../packages/hearsay/src/plugins/index.ts'
 import type { UnconfirmedState } from '../../packages/hearsay/src/index.ts'
 import type { Entry, Snapshot } from '../sharding/history.ts'
 import type { Fault } from './plan.ts'
@@ -132,6 +133,10 @@ export interface Process extends Holder {
   readonly memberEvents: MemberEvent[]
   readonly userEvents: Arrival[]
   readonly queries: Arrival[]
+  /** A description of each service instance that it has registered, by id. */
+  readonly registered: Map<string, string>
+  /** The results of its catalog watches. */
+  readonly watched: { readonly name: string; readonly instances: readonly ServiceInstance[]; readonly at: number }[]
   /** The value of its gauge. */
   readonly load: number
   /** Whether `ready()` has resolved for all its stores and CRDTs. */

@@ -1,5 +1,6 @@
 import type { EventEmitter } from 'node:events'
 import type { HearsayNode, TopicMessage } from '../../packages/hearsay/src/index.ts'
+import type { Catalog, CatalogApi, ServiceInstance } from '../../packages/hearsay/src/plugins/index.ts'
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import type { PlantedBug } from './cluster.ts'
 import type { Gap } from './history.ts'
@@ -32,6 +33,26 @@ function interceptTopics<T>(node: HearsayNode, type: 'message' | 'gap', wrap: Wr
       return topic
     },
   })
+}
+
+function catalogOf(node: HearsayNode): Catalog {
+  return (node as HearsayNode & CatalogApi).catalog
+}
+
+type Instances = readonly ServiceInstance[]
+
+/** Lets each catalog watch yield a wrong result before a right one, given all results so far. */
+function interceptWatches(node: HearsayNode, wrong: (results: readonly Instances[]) => Instances | undefined): void {
+  const catalog = catalogOf(node)
+  const watch = catalog.watch.bind(catalog)
+  catalog.watch = async function* (...args) {
+    const results: Instances[] = []
+    for await (const instances of watch(...args)) {
+      results.push(instances)
+      yield wrong(results) ?? instances
+      yield instances
+    }
+  }
 }
 
 /** Passes on every fifth value twice. */
@@ -116,6 +137,21 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
         return listener
       })
     },
+  },
+  {
+    checker: 'catalogs converge',
+    plan: LONG_PARTITION,
+    tamper: (node) => Object.assign(catalogOf(node), { deregister() {} }),
+  },
+  {
+    checker: 'a catalog never goes back',
+    plan: LONG_PARTITION,
+    tamper: (node) => interceptWatches(node, (results) => (results.length % 3 === 0 ? results.at(-3) : undefined)),
+  },
+  {
+    checker: 'healthy instances stay listed',
+    plan: RESTART,
+    tamper: (node) => interceptWatches(node, (results) => (results.length === 1 ? [] : undefined)),
   },
   ...STATE_BUGS,
   ...SHARDING_BUGS,

@@ -17,7 +17,7 @@ import {
   TopK,
 } from '../index.ts'
 import { virtualNetwork } from '../testing/index.ts'
-import { cache, endpointState, gossipsub, relay, rumor, ring, singleton } from './index.ts'
+import { cache, catalog, endpointState, gossipsub, relay, rumor, ring, singleton } from './index.ts'
 
 /** A valid value of a parameter, and values that must be rejected. */
 interface Parameter {
@@ -68,6 +68,13 @@ function options(fields: Readonly<Record<string, Parameter>>): Parameter {
     invalid.map((value) => ({ [field]: value })),
   )
   return { valid: {}, invalid: [...except('object'), { unknown: 1 }, ...wrongFields] }
+}
+
+/** Like `options`, for an object that also has required fields. */
+function having(base: object, fields: Readonly<Record<string, Parameter>>): Parameter {
+  const isRecord = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value)
+  const invalid = options(fields).invalid.map((value) => (isRecord(value) ? { ...base, ...(value as object) } : value))
+  return { valid: base, invalid: [...invalid, undefined, {}] }
 }
 
 const ABORTABLE = options({ signal: SIGNAL })
@@ -156,6 +163,26 @@ b.handle('echo', (payload) => payload)
 await net.until(() => gauge.latest !== undefined, 60_000, 1000)
 const { alertmanager } = await net.createNode({ dialect: 'alertmanager' })
 const cacheNode = await net.createNode({ plugins: [cache()] })
+const catalogNode = await net.createNode({ plugins: [catalog()] })
+catalogNode.catalog.register({ name: 'web' })
+const INSTANCES = {
+  tags: STRINGS,
+  passing: FLAG,
+  signal: SIGNAL,
+  near: { valid: true, invalid: except('boolean', 'string') },
+}
+const PAIRS: Parameter = { valid: {}, invalid: [...except('object'), { key: 7 }, { '': 'value' }, new Map()] }
+const CHECKS: Parameter = {
+  valid: [],
+  invalid: [...except(), [{ id: 'a' }], [{ id: 'a', status: 'ok' }], [{ status: 'passing' }]],
+}
+const DESCRIPTION = {
+  id: text('id'),
+  address: text('host', 'a\nb'),
+  meta: PAIRS,
+  taggedAddresses: PAIRS,
+  checks: CHECKS,
+}
 const ringNode = await net.createNode({ plugins: [ring(), singleton()], name: 'owner' })
 const openRing = ringNode.ring('ring', { handle: () => {} })
 const CACHE_KEY = required(text('key', 'x'.repeat(2000), '\ud800'))
@@ -369,6 +396,37 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
     },
   ],
   ['singleton', ringNode.singleton('singleton', () => {}), { close: [WAIT] }],
+  [
+    'catalog',
+    catalogNode.catalog,
+    {
+      register: [
+        having(
+          { name: 'db' },
+          {
+            ...DESCRIPTION,
+            name: name('db'),
+            port: number(1, -1, 0.5, 65_536),
+            tags: STRINGS,
+            replicate: FLAG,
+            weights: { valid: undefined, invalid: except() },
+          },
+        ),
+      ],
+      deregister: [name('db')],
+      setStatus: [required(text('web', 'unknown')), required(text('warning', 'ok')), text('', 'x'.repeat(5000))],
+      discover: [required(text('web')), options({ ...INSTANCES, timeoutMs: DURATION })],
+      watch: [required(text('web')), options(INSTANCES)],
+      updateNode: [required(options(DESCRIPTION))],
+      registerNode: [
+        having({ name: 'rds', address: 'host' }, { ...DESCRIPTION, name: name('rds'), services: STRINGS }),
+        options({ gossip: FLAG }),
+      ],
+      deregisterNode: [name('rds')],
+      announceRestart: [],
+      ready: [WAIT],
+    },
+  ],
   ['rumor', a.rumor, { publish: [required(PAYLOAD), ABORTABLE], messages: [options(STREAM)] }],
   [
     'gossipsub',

@@ -1,6 +1,8 @@
 import { badOption } from '../../base/errors.ts'
 import { checkOptionTypes } from '../../node/option-types.ts'
 import type { Plugin } from '../../node/plugin.ts'
+import { catalog } from '../../plugins/catalog/index.ts'
+import { CatalogAddresses } from './catalog-addresses.ts'
 import { MemberAddresses } from './member-addresses.ts'
 import { type GrpcModule, registerResolver } from './resolver.ts'
 
@@ -11,6 +13,12 @@ export interface GrpcResolverOptions {
    * channel uses the node that registered the scheme last. Default: `'hearsay'`.
    */
   readonly scheme?: string | undefined
+  /**
+   * Where servers are announced. With `'catalog'`, a target names a service of the `catalog` plugin, which is installed if
+   * necessary, and critical instances get no calls. The parameter `tag` selects a tag, and any other a `meta` value.
+   * Default: `'tags'`.
+   */
+  readonly source?: 'tags' | 'catalog' | undefined
 }
 
 /**
@@ -30,14 +38,16 @@ export interface GrpcResolverOptions {
 export function grpcResolver(grpc: GrpcModule, options: GrpcResolverOptions = {}): Plugin {
   if (typeof (grpc as Partial<GrpcModule> | undefined)?.experimental?.registerResolver !== 'function')
     throw badOption(`the first argument must be the grpc-js module: import * as grpc from '@grpc/grpc-js'`)
-  checkOptionTypes(options, { scheme: ['string'] })
-  const { scheme = 'hearsay' } = options
+  checkOptionTypes(options, { scheme: ['string'], source: ['string'] })
+  const { scheme = 'hearsay', source: kind = 'tags' } = options
+  if (!['tags', 'catalog'].includes(kind)) throw badOption(`source is "${kind}", but must be "tags" or "catalog"`)
   if (!/^[a-z][a-z\d+.-]*$/.test(scheme) || ['dns', 'unix', 'ipv4', 'ipv6'].includes(scheme))
     throw badOption(`scheme is "${scheme}", but must be a lowercase URI scheme that grpc-js does not use itself`)
   return {
     name: `grpc-resolver:${scheme}`,
     setup(context) {
-      const source = new MemberAddresses(context)
+      const source =
+        kind === 'tags' ? new MemberAddresses(context) : new CatalogAddresses(context, context.use(catalog()).catalog)
       context.hook('start', () => registerResolver(grpc, scheme, source))
       return {}
     },

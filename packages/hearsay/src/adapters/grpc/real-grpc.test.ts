@@ -4,6 +4,7 @@ import * as grpc113 from 'grpc-js-1.13'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { createNode } from '../../index.ts'
+import { catalog } from '../../plugins/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { type GrpcModule, grpcResolver } from './index.ts'
 
@@ -101,6 +102,25 @@ describe.each([
     await reaches('b')
     node.setTags({ ...tags, 'grpc.names': (await serve('self')).address })
     await reaches('b', 'self')
+  })
+
+  it('follows the registrations and the health of a service in the catalog', async () => {
+    const net = virtualNetwork()
+    await net.createNode({ name: 'client', plugins: [grpcResolver(grpc, { source: 'catalog' })] })
+    const owner = await net.createNode({ join: 'client', plugins: [catalog()] })
+    for (const id of ['a', 'b', 'c', 'd']) {
+      const [{ port }, tags, meta] = [await serve(id), id === 'c' ? [] : ['v2'], { zone: id === 'd' ? 'y' : 'x' }]
+      owner.catalog.register({ name: 'names', id, address: '127.0.0.1', port, tags, meta })
+    }
+    await net.advance(1000)
+    const { reaches, call } = connect('hearsay:///names?tag=v2&zone=x')
+    await reaches('a', 'b')
+    owner.catalog.setStatus('a', 'critical')
+    await net.advance(1000)
+    await reaches('b')
+    owner.catalog.deregister('b')
+    await net.advance(1000)
+    await waitUntil('calls fail', async () => (await call()).includes('none of the 3 instances of "names"'))
   })
 
   it('keeps a suspect, and drops it once it has failed', async () => {

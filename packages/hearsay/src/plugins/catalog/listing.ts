@@ -25,6 +25,7 @@ const NOT_REGISTERED: HealthCheck = Object.freeze({
 /** What this node last knew of a member's entries. It outlives the member's state in the protocol. */
 interface Owner {
   readonly instance: number
+  readonly version: number
   readonly records: ReadonlyMap<string, CatalogRecord>
   /** The records of earlier instances that this one has not written again. */
   readonly inherited: Map<string, { readonly record: CatalogRecord; readonly expiresAt: number }>
@@ -101,7 +102,9 @@ export class Listing {
     const member = this.#context.node.member(name)
     const [state, owner] = [this.#stateOf(name), this.#owners.get(name)]
     if (member === undefined) return undefined
-    if (state !== undefined) return this.#read(name, state, owner)
+    // A member that returns from a failure is fetched again, perhaps from a node that is behind this one.
+    const isOutdated = state?.owner === owner?.instance && (state?.version ?? 0) < (owner?.version ?? 0)
+    if (state !== undefined && !isOutdated) return this.#read(name, state, owner)
     if (owner === undefined) return undefined
     const isSameInstance = Number.parseInt(member.instance ?? '', 16) === owner.instance
     if (member.status === 'left' && (owner.isFailed || !owner.restart.isAnnounced)) return undefined
@@ -112,7 +115,7 @@ export class Listing {
     return (owner.expiresAt ?? Number.POSITIVE_INFINITY) > this.#context.host.now() ? owner : undefined
   }
 
-  #read(name: string, { owner: instance, entries }: OwnerState, previous: Owner | undefined): Owner {
+  #read(name: string, { owner: instance, version, entries }: OwnerState, previous: Owner | undefined): Owner {
     const inherited: Owner['inherited'] = previous?.inherited ?? new Map()
     if (previous !== undefined && previous.instance !== instance) {
       const expiresAt = previous.expiresAt ?? this.#deadline(name, previous)
@@ -128,7 +131,7 @@ export class Listing {
       if (record?.kind === 'restart') restart = record
       else if (record !== null) records.set(entry.key, record)
     }
-    return { instance, records, inherited, restart, isFailed: false, expiresAt: undefined }
+    return { instance, version, records, inherited, restart, isFailed: false, expiresAt: undefined }
   }
 
   #deadline(name: string, { restart: { graceMs } }: Owner): number {

@@ -1,6 +1,7 @@
 import { avalanche } from '../../../base/murmur3.ts'
 import { randomInt } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
+import type { RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { MemberGoneEvent, MemberJoinedEvent, Peers } from '../../../core/ports.ts'
 import { entryBytes, OwnerState } from './owner-state.ts'
@@ -132,9 +133,11 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     else this.#onCatchUpTimer()
   }
 
-  onEvent({ type, member: { node: name, peer } }: MemberJoinedEvent | MemberGoneEvent): void {
+  onEvent(event: MemberJoinedEvent | MemberGoneEvent | RuntimeEvent): void {
+    if (event.type !== 'member-joined' && event.type !== 'member-gone') return
+    const { node: name, peer } = event.member
     this.#sums = undefined
-    if (type === 'member-joined') return this.#addMember(name, peer)
+    if (event.type === 'member-joined') return this.#addMember(name, peer)
     const replica = this.#byName.get(name)
     if (replica?.member?.peer !== peer) return
     this.#forget(replica)
