@@ -25,6 +25,8 @@ import type { HandlerAgent } from './handlers/program-environment.ts'
 import { type InfoResponse, type PartitionInfo, SCHEMA } from './http/responses.ts'
 import type { StatusResponse } from './http/status-response.ts'
 import { toStoreLine } from './http/store-responses.ts'
+import { AgentKv } from './kv/agent-kv.ts'
+import { kvPeers } from './kv/kv-peers.ts'
 import { logEvents } from './log/log-events.ts'
 import { RecentLog } from './log/recent-log.ts'
 import { AgentMetrics } from './metrics/agent-metrics.ts'
@@ -60,6 +62,7 @@ export class Agent implements AsyncDisposable {
   readonly #metrics: AgentMetrics
   readonly #stores: AgentStores
   readonly #services: ServiceFeature
+  readonly #kv: AgentKv
   readonly #warnings: RecentWarnings
   readonly #handlers: EventHandlers
   readonly #startedAt: number = performance.now()
@@ -100,6 +103,7 @@ export class Agent implements AsyncDisposable {
       leave: () => this.#leaveThenClose(),
     })
     this.#addConsulRoutes(this.#servers.consul)
+    this.#kv = new AgentKv(node, this.#stores, this.strongStore, this.#servers.consul)
     if (options.logger !== undefined || this.#servers.rpc !== undefined) logEvents(node, log, this.#stopLog.signal)
     void this.#closeWithNode()
   }
@@ -109,6 +113,7 @@ export class Agent implements AsyncDisposable {
     this.#handlers.start()
     await this.#services.start() // first, so that the node announces its services with its first message
     await this.#stores.openAtStartup()
+    this.#kv.start()
     await this.#servers.listen()
     await this.#dns.listen()
   }
@@ -332,6 +337,7 @@ export class Agent implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
+    this.#kv.close()
     await Promise.all([
       this.#servers.close(),
       this.#dns.close(),
@@ -379,7 +385,7 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   void new Acl(options.acl) // validates the rules before a port is bound
   dnsSettings(options.dns)
   checkLeaveTimeout(options)
-  const plugins = strongStorePlugins(options.strongStore, dataDir)
+  const plugins = [...strongStorePlugins(options.strongStore, dataDir), kvPeers()]
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
   const saved = await loadServices(options)

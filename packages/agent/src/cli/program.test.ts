@@ -8,7 +8,7 @@ const GROUPS = {
   'Run agents:': ['up', 'agent', 'config', 'validate', 'token', 'log-level'],
   'Manage the cluster:': ['members', 'join', 'leave', 'remove', 'tags', 'keys'],
   'Send and receive messages:': ['publish', 'subscribe', 'event', 'query', 'monitor'],
-  'Read and write shared state:': ['store', 'alertmanager'],
+  'Read and write shared state:': ['store', 'kv', 'lock', 'alertmanager'],
   'Inspect and diagnose:': 'status info doctor why diff-views ping reach rtt ring dns trace top debug'.split(' '),
   'Other commands:': ['completion', 'help'],
 }
@@ -16,6 +16,7 @@ const GROUPS = {
 const COMMANDS = [
   ...Object.values(GROUPS).flatMap((names) => names.filter((name) => name !== 'help')),
   ...['get', 'set', 'del', 'ls', 'watch', 'diff', 'repair'].map((name) => `store ${name}`),
+  ...['get', 'put', 'del', 'ls', 'watch', 'cas', 'export', 'import'].map((name) => `kv ${name}`),
   ...['list', 'verify', 'rotate', 'add', 'use', 'remove', 'generate'].map((name) => `keys ${name}`),
 ]
 

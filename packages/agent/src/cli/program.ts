@@ -35,6 +35,8 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
   },
   'Read and write shared state:': {
     store: async () => (await import('./commands/store.ts')).storeCommand(),
+    kv: async () => (await import('./commands/kv.ts')).kvCommand(),
+    lock: async () => (await import('./commands/lock.ts')).lockCommand(),
     alertmanager: async () => (await import('./commands/alertmanager.ts')).alertmanagerCommand(),
   },
   'Inspect and diagnose:': {

@@ -83,6 +83,8 @@ function unknownVariableWarnings(environment: ConfigSources['environment']): str
 const OTHER_VARIABLES = [
   'HEARSAY_HTTP_ADDR',
   'HEARSAY_HTTP_VERIFY',
+  'HEARSAY_FENCING_TOKEN',
+  'HEARSAY_LOCK_SESSION',
   'HEARSAY_SEED',
   'HEARSAY_PLANT_BUG',
   'HEARSAY_REPLAY',

@@ -1,0 +1,71 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { constants } from 'node:os'
+import { Command } from 'commander'
+import { ProcessGroup } from 'hearsay/internal'
+import { errorMessage } from 'hearsay/internal/base'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
+import { CliError, EXIT } from '../exit-codes.ts'
+import { examples } from '../help.ts'
+import { ConsulLock } from '../kv/consul-lock.ts'
+import { durationHelp, timerMs, timerSeconds } from '../numbers.ts'
+import { onTerminationSignals } from '../termination-signals.ts'
+
+/** `hearsay lock`. */
+export function lockCommand(): Command {
+  const command = new Command('lock')
+    .description('run a command while holding a cluster-wide lock; needs a strong store')
+    .argument('<KEY>', 'the name of the lock, as for "consul lock"')
+    .argument('<COMMAND...>', 'the program and its arguments, after "--"; it gets HEARSAY_FENCING_TOKEN')
+    .option('--timeout <DURATION>', durationHelp('give up if the lock is not acquired in this time'), timerSeconds)
+    .action(run)
+  return examples(addClientOptions(command), [
+    'hearsay lock jobs/backup -- ./backup.sh --full',
+    'hearsay lock jobs/backup --timeout 10s -- ./backup.sh',
+  ])
+}
+
+async function run(key: string, command: string[], options: ClientOptions & { timeout?: number }): Promise<void> {
+  if (/^\/*$/.test(key)) throw new CliError(EXIT.usage, 'the key is empty')
+  const { timeout } = options
+  const lock = new ConsulLock(createContext(options).client, key)
+  const giveUp = (): void => lock.cancel(new CliError(EXIT.timeout, `${lock.key} was not acquired in ${timeout}s`))
+  const timer = timeout === undefined ? undefined : setTimeout(giveUp, timerMs(timeout))
+  const stopListening = onTerminationSignals(() => lock.cancel(new CliError(EXIT.interrupted, 'interrupted')))
+  try {
+    const token = await lock.acquire(`hearsay lock at '${lock.key}'`).finally(() => {
+      clearTimeout(timer)
+      stopListening()
+    })
+    const env = { HEARSAY_FENCING_TOKEN: String(token), HEARSAY_LOCK_SESSION: lock.session, CONSUL_LOCK_HELD: 'true' }
+    process.exitCode = await runUntil(lock.signal, command, env)
+  } finally {
+    await lock.release().catch((error: unknown) => {
+      process.stderr.write(`hearsay: the lock's session is left to expire: ${errorMessage(error)}\n`)
+    })
+  }
+}
+
+/** Returns the command's exit code once all of its processes have ended. @throws The reason of `lost`. */
+async function runUntil(lost: AbortSignal, [program = '', ...args]: string[], env: object): Promise<number> {
+  lost.throwIfAborted()
+  const child = spawn(program, args, { stdio: 'inherit', detached: true, env: { ...process.env, ...env } })
+  if (child.pid === undefined)
+    throw new CliError(EXIT.usage, `${program} cannot be run: ${errorMessage((await once(child, 'error'))[0])}`)
+  const { pid } = child
+  const group = new ProcessGroup(pid)
+  // If this process is killed, the pipe closes, and the watchdog kills the command before its session expires.
+  const watchdog = spawn('/bin/sh', ['-c', `read _; kill -KILL -${pid}`], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
+  })
+  watchdog.on('error', () => {}) // a system without a shell
+  const stopListening = onTerminationSignals((signal) => child.kill(signal))
+  lost.addEventListener('abort', () => void group.terminate())
+  const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals]
+  await group.terminate()
+  stopListening()
+  watchdog.kill()
+  lost.throwIfAborted()
+  return code ?? 128 + constants.signals[signal]
+}

@@ -1,0 +1,63 @@
+import { readFile } from 'node:fs/promises'
+import { text } from 'node:stream/consumers'
+import { Command } from 'commander'
+import { errorMessage, plural } from 'hearsay/internal/base'
+import { parse, stringify } from 'lossless-json'
+import { keyProblem } from '../../kv/entry.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
+import { CliError, EXIT } from '../exit-codes.ts'
+import { examples } from '../help.ts'
+import { kvPath, pairsOf } from './kv-client.ts'
+
+/** `hearsay kv export` and `import`, in the format of `consul kv export`. */
+export function transferCommands(): Command[] {
+  const exporting = new Command('export')
+    .description('print keys as JSON, in the format of "consul kv export"')
+    .argument('[PREFIX]', 'export only keys with this prefix', '')
+    .action(exportKeys)
+  const importing = new Command('import')
+    .description('write the keys of an export, one by one; other keys are left alone')
+    .argument('<FILE>', 'the export; "-" reads standard input')
+    .action(importKeys)
+  return [
+    examples(addClientOptions(exporting), ['hearsay kv export app/ > app.json']),
+    examples(addClientOptions(importing), ['hearsay kv import app.json', 'consul kv export | hearsay kv import -']),
+  ]
+}
+
+async function exportKeys(prefix: string, options: ClientOptions): Promise<void> {
+  const { client, output } = createContext(options)
+  const pairs = pairsOf(client, await client.consul(kvPath(prefix), { query: { recurse: '' }, accept: [404] }))
+  const items = pairs.map(({ Key, Flags, Value }) => ({ key: Key, flags: Flags, value: Value ?? '' }))
+  output.line(stringify(items, null, '\t') ?? '')
+}
+
+async function importKeys(file: string, options: ClientOptions): Promise<void> {
+  const { client, output } = createContext(options)
+  const items = await readExport(file).catch((cause: unknown) => {
+    throw new CliError(EXIT.usage, `nothing was imported from ${file}: ${errorMessage(cause)}`, { cause })
+  })
+  for (const [done, { key, flags, body }] of items.entries())
+    await client.consul(kvPath(key), { method: 'PUT', query: { flags }, body }).catch((cause: unknown) => {
+      const exitCode = done === 0 && cause instanceof CliError ? cause.exitCode : EXIT.partial
+      throw new CliError(exitCode, `imported ${done} of ${items.length} keys, then "${key}": ${errorMessage(cause)}`)
+    })
+  if (output.mode === 'json') output.json({ imported: items.length })
+  else output.line(`imported ${plural(items.length, 'key')}`)
+}
+
+async function readExport(file: string): Promise<{ key: string; flags: string; body: Buffer }[]> {
+  const json = await (file === '-' ? text(process.stdin) : readFile(file.replace(/^@/, ''), 'utf8'))
+  const items = parse(json, null, BigInt)
+  if (!Array.isArray(items)) throw new Error('it is not a JSON array')
+  return items.map((item: Readonly<Record<string, unknown>> | null, index) => {
+    const { key, flags = 0n, value = '' } = item ?? {}
+    const body = Buffer.from(String(value), 'base64')
+    const hasFlags = typeof flags === 'bigint' && BigInt.asUintN(64, flags) === flags
+    if (typeof key !== 'string' || key === '' || !hasFlags || body.toString('base64') !== value)
+      throw new Error(`item ${index} needs a "key", a "value" in base64, and "flags" that fit in 64 bits`)
+    const problem = keyProblem(key)
+    if (problem !== undefined) throw new Error(`item ${index}: ${problem}`)
+    return { key, flags: String(flags), body }
+  })
+}

@@ -1,0 +1,98 @@
+import { randomUUID } from 'node:crypto'
+import { HearsayError, type HearsayNode, type ReplicatedStore } from 'hearsay'
+import type { CatalogApi, StrongStore } from 'hearsay/plugins'
+import type { AgentStores } from '../agent-stores.ts'
+import type { ConsulApi } from '../consul/consul-api.ts'
+import { ConsulError, type ConsulRoute } from '../consul/route.ts'
+import { GossipKv, KV_STORE } from './gossip-kv.ts'
+import { GOSSIP, type KvPeers } from './kv-peers.ts'
+import { kvRoutes } from './kv-routes.ts'
+import type { KvTarget, StrongParts } from './kv-target.ts'
+import { SessionMonitor } from './session-monitor.ts'
+import { sessionRoutes } from './session-routes.ts'
+import { Sessions } from './sessions.ts'
+import { StrongKv } from './strong-kv.ts'
+import { txnRoute } from './txn-route.ts'
+
+const IDENTITY_KEY = 'consul/id'
+
+/** The agent's Consul-compatible keys, sessions and transactions. */
+export class AgentKv {
+  readonly #node: HearsayNode
+  readonly #stores: AgentStores
+  readonly #strongStore: StrongStore | undefined
+  readonly #peers: KvPeers
+  readonly #strong: StrongParts | undefined
+  readonly #stop = new AbortController()
+
+  constructor(node: HearsayNode & CatalogApi, stores: AgentStores, store: StrongStore | undefined, consul: ConsulApi) {
+    const { signal } = this.#stop
+    this.#node = node
+    this.#stores = stores
+    this.#strongStore = store
+    this.#peers = (node as unknown as { readonly kvPeers: KvPeers }).kvPeers
+    if (store !== undefined) {
+      const sessions = new Sessions(store, signal)
+      const monitor = new SessionMonitor(store, sessions, node.catalog, node.name, signal)
+      this.#strong = { sessions, monitor, kv: new StrongKv(store, sessions, signal) }
+    }
+    const target: KvTarget = {
+      agentName: node.name,
+      blocking: consul.blocking,
+      gossip: new GossipKv(() => this.#openGossipStore()),
+      strong: this.#strong,
+      catalog: () => node.catalog.ready().then(() => node.catalog.view),
+    }
+    consul.router.add([...kvRoutes(target), ...sessionRoutes(target), txnRoute(target)].map(reportingUnknownOutcomes))
+  }
+
+  /** Call it once the agent's stores are open and its checks are registered. */
+  start(): void {
+    const store = this.#strongStore
+    const hasGossipStore = (): boolean =>
+      store === undefined && this.#node.stores().some(({ name }) => name === KV_STORE)
+    void this.#strong?.monitor.run()
+    this.#peers.attach({
+      identify: async () => (store === undefined ? GOSSIP : identify(store).catch(() => '')),
+      hasGossipStore,
+      openGossipStore: () => this.#openGossipStore(),
+    })
+    if (store !== undefined || hasGossipStore()) this.#peers.announce()
+  }
+
+  /** Stops watching the strong store. Sessions stay valid, because the agent may be restarting. */
+  close(): void {
+    this.#stop.abort()
+  }
+
+  async #openGossipStore(): Promise<ReplicatedStore> {
+    const store = await this.#stores.get(KV_STORE)
+    this.#peers.announce()
+    return store
+  }
+}
+
+/** Returns a random id that the first agent has written to the store. Addresses cannot tell whether stores differ. */
+async function identify(store: StrongStore): Promise<string> {
+  const [entry] = (await store.read({ key: IDENTITY_KEY })).entries
+  if (entry !== undefined) return Buffer.from(entry.value).toString()
+  await store.transact({
+    guards: [{ key: IDENTITY_KEY, createRevision: 0 }],
+    operations: [{ type: 'put', key: IDENTITY_KEY, value: Buffer.from(randomUUID()) }],
+  })
+  return identify(store)
+}
+
+function reportingUnknownOutcomes(route: ConsulRoute): ConsulRoute {
+  const handle: ConsulRoute['handle'] = async (request) => {
+    try {
+      return await route.handle(request)
+    } catch (error) {
+      if (!(error instanceof HearsayError)) throw error
+      if (error.code === 'ERR_NO_SUCH_LEASE') throw new ConsulError(503, `${error.message}; try again`)
+      if (error.code !== 'ERR_OUTCOME_UNKNOWN') throw error
+      throw new ConsulError(503, `The outcome is unknown: the request may or may not take effect (${error.message})`)
+    }
+  }
+  return { ...route, handle }
+}

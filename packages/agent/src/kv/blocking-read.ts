@@ -1,0 +1,35 @@
+import type { StrongRange } from 'hearsay/plugins'
+import type { BlockingQueries } from '../consul/blocking.ts'
+import { uint64Param } from '../consul/query.ts'
+import type { ConsulRequest, ConsulResponse } from '../consul/route.ts'
+import type { Listing, Watchable } from './entry.ts'
+
+/** Answers a blocking query on a range. `render` gets the entries that belong to the reported index. */
+export function blockingRead<T>(
+  blocking: BlockingQueries,
+  request: ConsulRequest,
+  [data, range]: readonly [Watchable<T>, StrongRange],
+  render: (entries: readonly T[]) => ConsulResponse,
+): Promise<ConsulResponse> {
+  const seen = Number(uint64Param(request, 'index') ?? 0)
+  let changed: Listing<T> | undefined // a waiting request keeps no values
+  const index = async (): Promise<number> => {
+    const listing = changed ?? (await data.read(range))
+    if (listing.index === seen || (listing.index < seen && seen <= (data.newestIndex ?? 0))) return seen
+    changed = listing
+    return listing.index
+  }
+  return blocking.run(request, { index, subscribe: (wake) => data.subscribe(range, wake) }, async () => {
+    const listing = changed ?? (await data.read(range))
+    const response = render(listing.entries)
+    const isDefaultStrong = data.newestIndex !== undefined && !request.query.has('consistent')
+    const consistency =
+      isDefaultStrong && !request.query.has('stale') ? { 'X-Consul-Effective-Consistency': 'leader' } : {}
+    return { ...response, headers: { ...response.headers, ...consistency, 'X-Consul-Index': String(listing.index) } }
+  })
+}
+
+/** Returns the header that says that ACLs have removed results, if they have. */
+export function filterHeader(all: readonly unknown[], visible: readonly unknown[]): Record<string, string> {
+  return visible.length < all.length ? { 'X-Consul-Results-Filtered-By-ACLs': 'true' } : {}
+}

@@ -1,0 +1,83 @@
+import type { StrongRange } from 'hearsay/plugins'
+
+const MAX_REMEMBERED_KEYS = 16_384
+
+/** Remembers when keys last changed, including keys that no longer exist, and wakes the queries that wait for them. */
+export class ChangeIndex {
+  /** Oldest first. */
+  readonly #changes = new Map<string, number>()
+  readonly #listeners = new Map<string, Set<() => void>>()
+  /** Any key that is not remembered may have changed at this index. */
+  #floor = 0
+  #newest = 0
+
+  get newest(): number {
+    return this.#newest
+  }
+
+  /** Returns an index that is at least that of the last recorded change in a range. */
+  indexOf(range: StrongRange): number {
+    if ('key' in range) return Math.max(this.#changes.get(range.key) ?? this.#floor, 1)
+    let index = this.#floor
+    for (const [key, changedAt] of this.#changes)
+      if (changedAt > index && key.startsWith(range.prefix)) index = changedAt
+    return index
+  }
+
+  /** Remembers a change, and wakes its listeners. */
+  record(key: string, index: number): void {
+    const latest = Math.max(index, this.#changes.get(key) ?? this.#floor)
+    this.#changes.delete(key)
+    this.#changes.set(key, latest)
+    if (this.#changes.size > MAX_REMEMBERED_KEYS) this.#forgetOlderHalf()
+    this.wake(key, index)
+  }
+
+  /** Wakes the listeners of a key without remembering the change. */
+  wake(key: string, index: number): void {
+    this.advance(index)
+    if (this.#listeners.size === 0) return
+    this.#call(rangeId({ key }))
+    for (let length = 0; length <= key.length; length++) this.#call(rangeId({ prefix: key.slice(0, length) }))
+  }
+
+  /** Notes that an index exists. */
+  advance(index: number): void {
+    this.#newest = Math.max(this.#newest, index)
+  }
+
+  /** Assumes that every key changed at this index. */
+  reset(index: number): void {
+    this.#changes.clear()
+    this.#floor = this.#newest = index
+    for (const id of this.#listeners.keys()) this.#call(id)
+  }
+
+  /** Returns a function that removes the listener. */
+  subscribe(range: StrongRange, listener: () => void): () => void {
+    const id = rangeId(range)
+    const listeners = this.#listeners.get(id) ?? new Set()
+    this.#listeners.set(id, listeners.add(listener))
+    return () => {
+      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(id)
+    }
+  }
+
+  #call(id: string): void {
+    for (const listener of this.#listeners.get(id) ?? []) listener()
+  }
+
+  /** Raising the floor makes some queries return early, so it is done rarely. */
+  #forgetOlderHalf(): void {
+    for (const [key, index] of this.#changes) {
+      if (this.#changes.size <= MAX_REMEMBERED_KEYS / 2) return
+      this.#changes.delete(key)
+      this.#floor = Math.max(this.#floor, index)
+    }
+  }
+}
+
+/** Returns a string that is equal for equal ranges. */
+export function rangeId(range: StrongRange): string {
+  return 'key' in range ? `=${range.key}` : `*${range.prefix}`
+}

@@ -1,0 +1,71 @@
+import type { StrongEntry, StrongGuard, StrongOperation } from 'hearsay/plugins'
+import { decodeValue, encodeValue, type KvEntry } from './entry.ts'
+import { isTreeVerb, type KvOperation } from './operations.ts'
+import { FOLDERS } from './strong-reader.ts'
+
+/** Stands for the revision of a transaction that has not been committed yet. */
+export const PENDING_REVISION = -1
+
+type Entries = ReadonlyMap<string, KvEntry>
+
+/** Converts an entry of the strong store's `kv` folder. */
+export function toKvEntry({ key, value, modRevision }: StrongEntry): KvEntry {
+  const stored = decodeValue(value)
+  const createIndex = stored.createIndex === PENDING_REVISION ? modRevision : stored.createIndex
+  return { ...stored, key: key.slice(FOLDERS.kv.length), createIndex, modifyIndex: modRevision }
+}
+
+/**
+ * Returns the writes that turn `before` into `after`, and the guards that they need besides those on single keys.
+ * @param revision - The revision at which `before` was read.
+ */
+export function planCommit(
+  steps: readonly KvOperation[],
+  before: Entries,
+  after: Entries,
+  revision: number,
+): { readonly guards: StrongGuard[]; readonly operations: StrongOperation[] } {
+  const guards: StrongGuard[] = []
+  const operations: StrongOperation[] = []
+  const putKeys: string[] = []
+  for (const key of new Set(steps.flatMap((step) => (isTreeVerb(step.verb) ? [] : step.key)))) {
+    const [old, entry] = [before.get(key), after.get(key)]
+    if (entry === old) continue
+    if (entry === undefined) operations.push({ type: 'delete', key: FOLDERS.kv + key })
+    else operations.push({ type: 'put', key: FOLDERS.kv + key, value: encodeValue(entry) })
+    if (entry !== undefined) putKeys.push(key)
+    operations.push(...moveLock(key, old?.session ?? '', entry?.session ?? ''))
+  }
+  for (const { verb, key: prefix } of steps) {
+    if (verb !== 'delete-tree') continue
+    const kept = putKeys.filter((key) => key.startsWith(prefix))
+    if (kept.length === 0) {
+      operations.push({ type: 'delete', prefix: FOLDERS.kv + prefix })
+      continue
+    }
+    guards.push({ prefix: FOLDERS.kv + prefix, maxModRevision: revision })
+    const deleted = [...before.keys()].filter((key) => key.startsWith(prefix) && !after.has(key))
+    operations.push(...deleteAround(deleted, kept))
+  }
+  return { guards, operations }
+}
+
+function moveLock(key: string, from: string, to: string): StrongOperation[] {
+  const operations: StrongOperation[] = []
+  if (from !== to && from !== '') operations.push({ type: 'delete', key: `${FOLDERS.held}${from}/${key}` })
+  if (from !== to && to !== '') operations.push({ type: 'put', key: `${FOLDERS.held}${to}/${key}`, value: Buffer.of() })
+  return operations
+}
+
+/** etcd cannot delete a prefix and put a key under it at once, so this deletes the shortest prefixes that avoid `kept`. */
+function deleteAround(deleted: readonly string[], kept: readonly string[]): StrongOperation[] {
+  const operations = new Map<string, StrongOperation>()
+  const isShared = (prefix: string): boolean => kept.some((key) => key.startsWith(prefix))
+  for (const key of deleted) {
+    let prefix = ''
+    for (const character of key) if (isShared(prefix)) prefix += character
+    const range = isShared(prefix) ? { key: FOLDERS.kv + key } : { prefix: FOLDERS.kv + prefix }
+    operations.set(prefix, { type: 'delete', ...range })
+  }
+  return [...operations.values()]
+}

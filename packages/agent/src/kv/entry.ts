@@ -1,0 +1,83 @@
+import type { StrongRange } from 'hearsay/plugins'
+
+/** What is stored under a key. */
+export interface KvValue {
+  readonly value: Buffer
+  /** An unsigned 64-bit number for the client's own use. */
+  readonly flags: bigint
+  readonly lockIndex: number
+  /** The id of the session that holds the key's lock, or `''`. */
+  readonly session: string
+  readonly createIndex: number
+}
+
+/** A key and its value. */
+export interface KvEntry extends KvValue {
+  readonly key: string
+  readonly modifyIndex: number
+}
+
+/** The entries in a range, and the index for a blocking query on that range. */
+export interface Listing<T> {
+  readonly entries: readonly T[]
+  readonly index: number
+}
+
+/** Data that supports blocking queries. */
+export interface Watchable<T> {
+  read(range: StrongRange): Promise<Listing<T>>
+  /** Calls a listener when the range may have changed. Returns a function that removes the listener. */
+  subscribe(range: StrongRange, listener: () => void): () => void
+  /** The highest index of any range. Only set if indexes mean the same on all agents. */
+  readonly newestIndex?: number
+}
+
+/** Never occurs in UTF-8, so text that another program wrote to the underlying store is not taken for a header. */
+const MAGIC = 0xc1
+/** The magic byte, the flags, the lock index, the create index and the length of the session id. */
+const HEADER_BYTES = 26
+
+/** Encodes a value for the gossip store or the strong store. */
+export function encodeValue({ value, flags, lockIndex, createIndex, session }: KvValue): Buffer {
+  const header = Buffer.alloc(HEADER_BYTES, MAGIC)
+  header.writeBigUInt64BE(flags, 1)
+  header.writeDoubleBE(lockIndex, 9)
+  header.writeDoubleBE(createIndex, 17)
+  header.writeUInt8(session.length, 25)
+  return Buffer.concat([header, Buffer.from(session, 'latin1'), value])
+}
+
+/** Reverses {@link encodeValue}. Bytes without a header are the value itself. */
+export function decodeValue(stored: Uint8Array): KvValue {
+  const bytes = Buffer.from(stored.buffer, stored.byteOffset, stored.length)
+  if (bytes[0] !== MAGIC || bytes.length < HEADER_BYTES)
+    return { value: bytes, flags: 0n, lockIndex: 0, createIndex: 1, session: '' }
+  const valueStart = HEADER_BYTES + bytes.readUInt8(25)
+  return {
+    value: bytes.subarray(valueStart),
+    flags: bytes.readBigUInt64BE(1),
+    lockIndex: bytes.readDoubleBE(9),
+    createIndex: bytes.readDoubleBE(17),
+    session: bytes.toString('latin1', HEADER_BYTES, valueStart),
+  }
+}
+
+/** Returns an entry in Consul's format. */
+export function entryJson({ lockIndex, key, flags, value, session, createIndex, modifyIndex }: KvEntry): object {
+  return {
+    LockIndex: lockIndex,
+    Key: key,
+    Flags: flags,
+    Value: value.length === 0 ? null : value.toString('base64'),
+    ...(session === '' ? {} : { Session: session }),
+    CreateIndex: createIndex,
+    ModifyIndex: modifyIndex,
+  }
+}
+
+/** Returns why a key cannot be written, or undefined if it can. */
+export function keyProblem(key: string): string | undefined {
+  if (key.startsWith('/')) return 'a key must not start with "/"'
+  if (/[\p{Cc}\p{Cs}]/u.test(key)) return 'a key must be valid UTF-8 without control characters'
+  return Buffer.byteLength(key) > 512 ? 'a key must have at most 512 bytes' : undefined
+}

@@ -1,0 +1,86 @@
+import { HearsayError, type ReplicatedStore, type StoredEntry } from 'hearsay'
+import type { StrongRange } from 'hearsay/plugins'
+import { ConsulError } from '../consul/route.ts'
+import { ChangeIndex } from './change-index.ts'
+import { decodeValue, encodeValue, type KvEntry, type Listing, type Watchable } from './entry.ts'
+import { shareReads } from './shared-reads.ts'
+
+/** The name of the replicated store that holds the keys of agents without a strong store. */
+export const KV_STORE = 'consul-kv'
+
+/** How long a request waits for the first sync, in addition to the wait for opening the store. */
+const SYNC_TIMEOUT_MS = 1000
+
+/** Plain keys on a replicated store. The last writer wins, and indexes are this agent's own, in microseconds. */
+export class GossipKv implements Watchable<KvEntry> {
+  readonly #openStore: () => Promise<ReplicatedStore>
+  readonly #changes = new ChangeIndex()
+  #store: ReplicatedStore | undefined
+  #isSynced = false
+
+  constructor(openStore: () => Promise<ReplicatedStore>) {
+    this.#openStore = openStore
+  }
+
+  /** A replica that has not synced yet cannot tell that a key is absent, or that a list is complete. */
+  readonly read: (range: StrongRange) => Promise<Listing<KvEntry>> = shareReads(async (range) => {
+    const store = await this.#open()
+    if (!('key' in range) || store.get(range.key) === undefined) await this.#synced(store)
+    const found = 'key' in range ? [[range.key, store.get(range.key)] as const] : [...store.entries(range.prefix)]
+    const entries = found.flatMap(([key, stored]) => (stored === undefined ? [] : this.#toEntry(key, stored)))
+    return { entries, index: this.#changes.indexOf(range) }
+  })
+
+  subscribe(range: StrongRange, listener: () => void): () => void {
+    return this.#changes.subscribe(range, listener)
+  }
+
+  /** Writes even an unchanged value, which must win over a concurrent write that has not arrived yet. */
+  async put(key: string, value: Buffer, flags: bigint): Promise<void> {
+    const store = await this.#open()
+    const previous = store.get(key)
+    const createIndex = previous === undefined ? this.#nextIndex() : decodeValue(previous.value).createIndex
+    await store.set(key, encodeValue({ value, flags, createIndex, lockIndex: 0, session: '' }))
+  }
+
+  async delete(range: StrongRange): Promise<void> {
+    const store = await this.#open()
+    await this.#synced(store)
+    const keys = 'key' in range ? [range.key] : Array.from(store.entries(range.prefix), ([key]) => key)
+    await store.batch(keys.map((key) => ({ key, value: undefined })))
+  }
+
+  async #open(): Promise<ReplicatedStore> {
+    if (this.#store?.isClosed === false) return this.#store
+    const store = await this.#openStore()
+    if (store !== this.#store) void this.#follow(store)
+    return store
+  }
+
+  async #follow(store: ReplicatedStore): Promise<void> {
+    this.#store = store
+    this.#isSynced = false
+    this.#changes.reset(this.#nextIndex())
+    for await (const { key } of store.watch()) this.#changes.record(key, this.#nextIndex())
+  }
+
+  async #synced(store: ReplicatedStore): Promise<void> {
+    if (this.#isSynced) return
+    await store.ready({ signal: AbortSignal.timeout(SYNC_TIMEOUT_MS) }).catch((error: unknown) => {
+      if (!(error instanceof HearsayError) || !['ERR_ABORTED', 'ERR_NOT_CAUGHT_UP'].includes(error.code)) throw error
+      const causes = 'it has not joined its cluster, or the sync is still running'
+      throw new ConsulError(503, `this agent does not have all keys yet: ${causes}; try again`)
+    })
+    this.#isSynced = true
+  }
+
+  #toEntry(key: string, stored: StoredEntry): KvEntry {
+    const value = decodeValue(stored.value)
+    const modifyIndex = this.#changes.indexOf({ key })
+    return { ...value, key, createIndex: Math.min(value.createIndex, modifyIndex), modifyIndex }
+  }
+
+  #nextIndex(): number {
+    return Math.max(this.#changes.newest + 1, Date.now() * 1000)
+  }
+}

@@ -1,0 +1,101 @@
+import { isConsistentRead, requireRest, uint64Param } from '../consul/query.ts'
+import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
+import { blockingRead, filterHeader } from './blocking-read.ts'
+import { entryJson, keyProblem, type KvEntry } from './entry.ts'
+import { type KvTarget, requireStrong } from './kv-target.ts'
+import type { KvOperation } from './operations.ts'
+import { checkSessionId } from './session-routes.ts'
+
+/** Keeps a browser from running a stored value as a page (CVE-2020-25864). */
+const RAW_HEADERS = { 'X-Content-Type-Options': 'nosniff', 'Content-Security-Policy': 'sandbox' }
+
+/** `/v1/kv`. */
+export function kvRoutes(target: KvTarget): ConsulRoute[] {
+  const route = { path: '/v1/kv/', isForwarded: true }
+  return [
+    { ...route, methods: ['GET'], handle: (request) => get(target, request) },
+    { ...route, methods: ['PUT'], handle: (request) => put(target, request) },
+    { ...route, methods: ['DELETE'], handle: (request) => remove(target, request) },
+  ]
+}
+
+function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> {
+  const { query, permissions, rest } = request
+  const isTree = query.has('keys') || query.has('recurse')
+  const range = isTree ? { prefix: rest } : { key: requireRest(request, 'key name') }
+  // A token that can read no key at all gets an error instead of a list that looks empty.
+  if (!isTree || !permissions.rules.some((rule) => rule.startsWith('kv:'))) permissions.require('kv', rest, 'read')
+  if (isConsistentRead(request)) requireStrong(target, 'Consistent reads')
+  return blockingRead(target.blocking, request, [target.strong?.kv ?? target.gossip, range], (entries) => {
+    const visible = entries.filter(({ key }) => permissions.allows('kv', key, 'read'))
+    const headers = filterHeader(entries, visible)
+    const [first] = visible
+    if (query.has('keys') && (first !== undefined || rest === '')) return { headers, json: listKeys(request, visible) }
+    if (first === undefined) return { headers, status: 404 }
+    if (query.has('raw') && !isTree) return { headers: RAW_HEADERS, body: first.value }
+    return { headers, json: visible.map(entryJson) }
+  })
+}
+
+function listKeys({ query, rest }: ConsulRequest, entries: readonly KvEntry[]): string[] {
+  const separator = query.get('separator') ?? query.get('seperator') ?? '' // Consul accepts both spellings
+  const shorten = ({ key }: KvEntry): string => {
+    const at = separator === '' ? -1 : key.indexOf(separator, rest.length)
+    return at < 0 ? key : key.slice(0, at + separator.length)
+  }
+  return [...new Set(entries.map(shorten))]
+}
+
+async function put(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> {
+  const { query, body: value } = request
+  const key = requireRest(request, 'key name')
+  rejectConflicts(request, ['cas', 'acquire', 'release'])
+  const flags = numberParam(request, 'flags') ?? 0n
+  const index = numberParam(request, 'cas')
+  request.permissions.require('kv', key, 'write')
+  const problem = keyProblem(key)
+  if (problem !== undefined) throw new ConsulError(400, `Invalid key: ${problem}`)
+  const session = query.get('acquire') ?? query.get('release')
+  if (session !== null) {
+    requireStrong(target, 'Locks')
+    if (query.has('acquire') && session !== '') checkSessionId(session)
+    return apply(target, { verb: query.has('acquire') ? 'lock' : 'unlock', key, value, flags, session })
+  }
+  if (index !== undefined) return apply(target, { verb: 'cas', key, value, flags, index })
+  if (target.strong !== undefined) return apply(target, { verb: 'set', key, value, flags })
+  await target.gossip.put(key, value, flags)
+  return { json: true }
+}
+
+async function remove(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> {
+  rejectConflicts(request, ['recurse', 'cas'])
+  const isTree = request.query.has('recurse')
+  const key = isTree ? request.rest : requireRest(request, 'key name')
+  const index = numberParam(request, 'cas')
+  request.permissions.require('kv', key, 'write') // rules are prefixes, so this covers a whole tree
+  if (index !== undefined) return apply(target, { verb: 'delete-cas', key, index })
+  if (target.strong !== undefined) return apply(target, { verb: isTree ? 'delete-tree' : 'delete', key })
+  await target.gossip.delete(isTree ? { prefix: key } : { key })
+  return { json: true }
+}
+
+/** A condition that does not hold is `false`, but a session that does not exist is an error. */
+async function apply(target: KvTarget, operation: KvOperation): Promise<ConsulResponse> {
+  const [error] = (await requireStrong(target, 'Check-and-set operations').kv.transact([operation])).errors
+  if (error !== undefined && /^(?:invalid|missing) session/.test(error.what)) throw new ConsulError(500, error.what)
+  return { json: error === undefined }
+}
+
+/** An empty `?cas=` must not turn into an unconditional write. */
+function numberParam(request: ConsulRequest, name: string): bigint | undefined {
+  const message = `Invalid ${name}: it must be a whole number from 0 to 18446744073709551615`
+  if (request.query.get(name) === '') throw new ConsulError(400, message)
+  return uint64Param(request, name, message)
+}
+
+function rejectConflicts({ query }: ConsulRequest, names: readonly string[]): void {
+  const present = names.filter((name) => query.has(name)).sort()
+  if (present.length < 2) return
+  const flags = new URLSearchParams(present.map((name): [string, string] => [name, query.get(name) ?? '']))
+  throw new ConsulError(400, `Conflicting flags: ${flags}`)
+}

@@ -1,0 +1,31 @@
+import type { CatalogView } from 'hearsay/plugins'
+import type { BlockingQueries } from '../consul/blocking.ts'
+import { ConsulError } from '../consul/route.ts'
+import type { GossipKv } from './gossip-kv.ts'
+import type { SessionMonitor } from './session-monitor.ts'
+import type { Sessions } from './sessions.ts'
+import type { StrongKv } from './strong-kv.ts'
+
+/** What an agent with a strong store has. */
+export interface StrongParts {
+  readonly kv: StrongKv
+  readonly sessions: Sessions
+  readonly monitor: SessionMonitor
+}
+
+/** What the KV, session and transaction routes use. */
+export interface KvTarget {
+  readonly agentName: string
+  readonly blocking: BlockingQueries
+  readonly gossip: GossipKv
+  readonly strong: StrongParts | undefined
+  /** Resolves once the first copy of the catalog has arrived. */
+  catalog(): Promise<CatalogView>
+}
+
+/** @throws ConsulError 500 if the agent has no strong store. */
+export function requireStrong({ strong }: KvTarget, feature: string): StrongParts {
+  if (strong !== undefined) return strong
+  const advice = 'start all agents with --strong-store etcd:URL, or with --strong-store embedded:NODE for development'
+  throw new ConsulError(500, `${feature} need a strong store: ${advice}`)
+}

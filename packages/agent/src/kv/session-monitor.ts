@@ -1,0 +1,144 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Catalog, CatalogView, StrongEntry, StrongStore } from 'hearsay/plugins'
+import { type Session, type Sessions, type SessionSettings, toSession, validKey } from './sessions.ts'
+import { FOLDERS } from './strong-reader.ts'
+
+const PRESENCE_TTL_MS = 5000
+const PRESENCE_INTERVAL_MS = 1500
+const RETRY_MS = 1000
+
+/** Returns why a session's node and checks do not allow it to exist, or undefined if they do. */
+export function bindingProblem(view: CatalogView, session: SessionSettings): string | undefined {
+  const node = view.node(session.node)
+  if (node === undefined) return 'Missing node registration'
+  const checks = [...node.checks, ...view.instancesOn(node.name).flatMap((instance) => instance.checks)]
+  for (const id of [...session.nodeChecks, ...session.serviceChecks]) {
+    const check = checks.find((candidate) => candidate.id === id)
+    if (check === undefined) return `Missing check '${id}' registration`
+    if (check.status === 'critical') return `Check '${id}' is in critical state`
+  }
+  return undefined
+}
+
+/**
+ * Invalidates the sessions whose node is gone or whose checks are critical, and releases the locks of expired ones.
+ *
+ * The agent that created a session judges it, and keeps a presence key alive in the strong store. The other agents judge
+ * it only once that key has expired. Otherwise one agent that is cut off from gossip would end all sessions.
+ */
+export class SessionMonitor {
+  readonly #store: StrongStore
+  readonly #sessions: Sessions
+  readonly #catalog: Catalog
+  readonly #agent: string
+  readonly #signal: AbortSignal
+  /** A copy of the `session` folder: the sessions, and the other keys. */
+  readonly #known = new Map<string, Session>()
+  readonly #keys = new Set<string>()
+  readonly #ending = new Set<string>()
+  #lease: string | undefined
+  #announcing: Promise<void> | undefined
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(store: StrongStore, sessions: Sessions, catalog: Catalog, agent: string, signal: AbortSignal) {
+    this.#store = store
+    this.#sessions = sessions
+    this.#catalog = catalog
+    this.#agent = agent
+    this.#signal = signal
+  }
+
+  /** Runs until the signal aborts. */
+  async run(): Promise<void> {
+    const unsubscribe = this.#catalog.view.subscribe((changed) =>
+      this.#review(({ node }) => changed.has(`node:${node}`)),
+    )
+    while (!this.#signal.aborted) {
+      await this.#follow().catch(() => {}) // requests report an unreachable store
+      await this.#pause(RETRY_MS)
+    }
+    unsubscribe()
+    clearInterval(this.#timer)
+  }
+
+  /** Writes this agent's presence key, and keeps it alive from then on. */
+  async announce(): Promise<void> {
+    if (this.#signal.aborted) return
+    this.#timer ??= setInterval(() => void this.#renew().catch(() => {}), PRESENCE_INTERVAL_MS).unref()
+    if (this.#lease === undefined) await this.#renew()
+  }
+
+  #renew(): Promise<void> {
+    const renew = async (): Promise<void> => {
+      const isPresent = this.#keys.has(presenceKey(this.#agent))
+      if (this.#lease !== undefined && (await this.#store.renewLease(this.#lease)) && isPresent) return
+      const { id: lease } = await this.#store.grantLease(PRESENCE_TTL_MS)
+      await this.#store.transact({
+        operations: [{ type: 'put', key: presenceKey(this.#agent), value: Buffer.of(), lease }],
+      })
+      this.#lease = lease
+    }
+    this.#announcing ??= renew().finally(() => (this.#announcing = undefined))
+    return this.#announcing
+  }
+
+  async #follow(): Promise<void> {
+    const range = { prefix: FOLDERS.session }
+    await this.#catalog.ready({ signal: this.#signal })
+    const { entries, revision } = await this.#store.read(range)
+    this.#known.clear()
+    this.#keys.clear()
+    for (const entry of entries) this.#update(entry.key, entry)
+    this.#review(() => true)
+    for await (const batch of this.#store.watch(range, { afterRevision: revision, signal: this.#signal })) {
+      for (const { key, entry } of batch) this.#update(key, entry)
+      const changed = new Set(batch.map(({ key }) => key.slice(FOLDERS.session.length).replace(/\/valid$/, '')))
+      this.#review(({ id, agent }) => changed.has(id) || changed.has(`@${agent}`))
+    }
+  }
+
+  #update(key: string, entry: StrongEntry | undefined): void {
+    if (entry === undefined) {
+      this.#keys.delete(key)
+      this.#known.delete(key.slice(FOLDERS.session.length))
+    } else if (entry.value.length === 0) this.#keys.add(key)
+    else {
+      const session = toSession(entry)
+      this.#known.set(session.id, session)
+      if (session.agent === this.#agent) this.announce().catch(() => {})
+    }
+  }
+
+  #review(isAffected: (session: Session) => boolean): void {
+    for (const session of this.#known.values())
+      if (isAffected(session) && !this.#ending.has(session.id) && this.#mustEnd(session)) void this.#end(session)
+  }
+
+  #mustEnd(session: Session): boolean {
+    if (this.#signal.aborted) return false
+    if (!this.#keys.has(validKey(session.id))) return true
+    if (session.agent !== this.#agent && this.#keys.has(presenceKey(session.agent))) return false
+    return bindingProblem(this.#catalog.view, session) !== undefined
+  }
+
+  /** The session's own agent acts at once, even if the check recovers. The others wait, so that few of them act. */
+  async #end(session: Session): Promise<void> {
+    const isOwn = session.agent === this.#agent
+    this.#ending.add(session.id)
+    if (!isOwn) await this.#pause(RETRY_MS * (0.25 + Math.random()))
+    while (this.#known.has(session.id) && !this.#signal.aborted && (isOwn || this.#mustEnd(session)))
+      await this.#sessions.destroy(session).then(
+        () => this.#known.delete(session.id),
+        () => this.#pause(RETRY_MS),
+      )
+    this.#ending.delete(session.id)
+  }
+
+  #pause(delayMs: number): Promise<void> {
+    return sleep(Math.ceil(delayMs), undefined, { ref: false })
+  }
+}
+
+function presenceKey(agent: string): string {
+  return `${FOLDERS.session}@${agent}`
+}

@@ -1,0 +1,253 @@
+import { HearsayError } from 'hearsay'
+import type { StrongStore } from 'hearsay/plugins'
+import { afterEach, describe, expect, it, vi } from 'vitest'
+import { KvAgent, type Pair } from '../../../../test/support/kv-agents.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { SessionMonitor } from './session-monitor.ts'
+
+const STRONG = { strongStore: { embedded: 'a' } }
+
+afterEach(() => void vi.restoreAllMocks())
+
+async function startPair(): Promise<[KvAgent, KvAgent]> {
+  const a = await KvAgent.start('a', STRONG)
+  return [a, await KvAgent.start('b', STRONG, a)]
+}
+
+function storeOf({ agent }: KvAgent): StrongStore {
+  return agent.strongStore as StrongStore
+}
+
+/** Shortens the leases of an agent, which are otherwise at least 5 seconds. */
+function shortenLeases(agent: KvAgent): void {
+  const grant = storeOf(agent).grantLease.bind(storeOf(agent))
+  vi.spyOn(storeOf(agent), 'grantLease').mockImplementation(() => grant(1000))
+}
+
+/** Ends a session as the expiry of its lease would. */
+async function expire(agent: KvAgent, id: string): Promise<void> {
+  await storeOf(agent).transact({ operations: [{ type: 'delete', key: `consul/session/${id}/valid` }] })
+}
+
+/** Runs an action between the next read of an agent and its commit. */
+function beforeNextCommit(agent: KvAgent, action: () => Promise<unknown>): void {
+  const transact = storeOf(agent).transact.bind(storeOf(agent))
+  const spy = vi.spyOn(storeOf(agent), 'transact').mockImplementation(async (transaction) => {
+    if (transaction.guards?.some((guard) => 'modRevision' in guard)) {
+      spy.mockRestore()
+      await action()
+    }
+    return transact(transaction)
+  })
+}
+
+function txn(...steps: [verb: string, key: string, more?: object][]): object[] {
+  return steps.map(([Verb, Key, more]) => ({ KV: { Verb, Key, ...more } }))
+}
+
+describe('check-and-set', () => {
+  it('loses no update when two agents increment a counter', async () => {
+    const [a, b] = await startPair()
+    const increment = async (agent: KvAgent): Promise<void> => {
+      for (let isDone = false; !isDone; ) {
+        const { Value = null, ModifyIndex = 0 } = (await agent.pair('n')) ?? {}
+        isDone = (await agent.text(`PUT kv/n?cas=${ModifyIndex}`, String(Number(atob(Value ?? '')) + 1))) === 'true'
+      }
+    }
+    await Promise.all(Array.from({ length: 10 }, (_, at) => increment(at % 2 === 0 ? a : b)))
+    expect([await a.text('GET kv/n?raw'), await a.text('DELETE kv/n?cas=0')]).toEqual(['10', 'false'])
+  })
+
+  it('reports an unknown outcome as 503, and does not repeat the write', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    beforeNextCommit(a, () => Promise.reject(new HearsayError('ERR_OUTCOME_UNKNOWN', 'the connection broke')))
+    const { status, text } = await a.call('PUT kv/k?cas=0')
+    expect([status, text, await a.pair('k')]).toEqual([503, expect.stringContaining('outcome is unknown'), undefined])
+  })
+
+  it('serves many blocking queries with one watch', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    await a.session() // the monitor's watch has started
+    const watch = vi.spyOn(storeOf(a), 'watch')
+    const { index } = await a.call('GET kv/k')
+    const blocked = Array.from({ length: 100 }, (_, at) =>
+      a.call(`GET kv/${at % 2 ? 'k?' : '?recurse&'}index=${index}`),
+    )
+    await a.call(`GET kv/k?index=${index}&wait=200ms`)
+    await a.call('PUT kv/k')
+    expect(new Set((await Promise.all(blocked)).map(({ status }) => status))).toEqual(new Set([200]))
+    expect(watch.mock.calls.filter(([range]) => JSON.stringify(range).includes('/kv/'))).toHaveLength(1)
+  })
+})
+
+describe('locks', () => {
+  it('have one holder, keep it across plain writes, and have no delay after a release', async () => {
+    const [a, b] = await startPair()
+    const [one, two] = [await a.session({ LockDelay: '60s' }), await b.session()]
+    beforeNextCommit(b, () => a.call(`PUT kv/l?acquire=${one}`))
+    expect(await b.text(`PUT kv/l?acquire=${two}`)).toBe('false')
+    expect(await a.text(`PUT kv/l?acquire=${one}`, 'v')).toBe('true')
+    expect(await b.pair('l')).toMatchObject({ Session: one, LockIndex: 1 })
+    expect([await b.text('PUT kv/l', 'w'), await b.text(`PUT kv/l?release=${two}`)]).toEqual(['true', 'false'])
+    expect([await a.text(`PUT kv/l?release=${one}`), await b.text(`PUT kv/l?acquire=${two}`)]).toEqual(['true', 'true'])
+    await a.call(`PUT session/destroy/${one}`)
+    expect((await a.pair('l'))?.Session).toBe(two)
+  })
+
+  it('are not granted to a session that ends during the request', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    const id = await a.session()
+    beforeNextCommit(a, () => a.call(`PUT session/destroy/${id}`))
+    expect(await a.call(`PUT kv/l?acquire=${id}`)).toMatchObject({ status: 500, text: `invalid session "${id}"` })
+  })
+
+  it('are released or deleted, and then delayed, without any background task', async () => {
+    vi.spyOn(SessionMonitor.prototype, 'run').mockResolvedValue()
+    const a = await KvAgent.start('a', STRONG)
+    const [read, deleted, taken] = [
+      await a.session(),
+      await a.session({ Behavior: 'delete' }),
+      await a.session({ LockDelay: '1s' }),
+    ]
+    for (const [key, id] of Object.entries({ read, deleted, taken })) {
+      await a.call(`PUT kv/${key}?acquire=${id}`)
+      await expire(a, id)
+    }
+    expect(await a.text(`GET session/info/${read}`)).toBe('[]')
+    expect((await a.call(`PUT session/renew/${read}`)).status).toBe(404)
+    expect([await a.pair('read'), await a.pair('deleted')]).toEqual([
+      expect.not.objectContaining({ Session: read }),
+      undefined,
+    ])
+    const next = await a.session()
+    expect(await a.text(`PUT kv/taken?acquire=${next}`)).toBe('false')
+    await a.call('DELETE kv/taken')
+    expect(await a.text(`PUT kv/taken?acquire=${next}`)).toBe('false')
+    await waitUntil('the delay ends', async () => (await a.text(`PUT kv/taken?acquire=${next}`)) === 'true')
+  })
+
+  it('are all released, even if they exceed the limits of one transaction', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    const Session = await a.session({ LockDelay: '1s' })
+    for (const tree of 'abc')
+      await a.call('PUT txn', Array.from({ length: 50 }, (_, at) => txn(['lock', `${tree}/${at}`, { Session }])).flat())
+    for (const key of 'xyz') await a.call(`PUT kv/${key}?acquire=${Session}`, 'v'.repeat(524_288))
+    expect(await a.text(`PUT session/destroy/${Session}`)).toBe('true')
+    const { entries } = await storeOf(a).read({ prefix: 'consul/' })
+    expect(entries.filter(({ key }) => key.startsWith('consul/kv/'))).toHaveLength(153)
+    expect(entries.filter(({ key, value }) => `${key}${Buffer.from(value)}`.includes(Session))).toEqual([])
+  })
+})
+
+describe('sessions', () => {
+  /** Takes a lock, and returns a function that waits until a blocking query on `observer` reports its release. */
+  async function hold(holder: KvAgent, observer: KvAgent, settings: object): Promise<() => Promise<void>> {
+    const id = await holder.session(settings)
+    expect(await holder.text(`PUT kv/${id}?acquire=${id}`)).toBe('true')
+    const blocked = observer.call(`GET kv/${id}?index=${(await observer.pair(id))?.ModifyIndex}`)
+    return async () => {
+      expect((JSON.parse((await blocked).text) as Pair[])[0]).not.toHaveProperty('Session')
+      expect(await observer.text(`GET session/info/${id}`)).toBe('[]')
+    }
+  }
+
+  it('end when their TTL passes, which wakes blocking queries', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    shortenLeases(a)
+    const released = await hold(a, a, { TTL: '10s' })
+    expect(storeOf(a).grantLease).toHaveBeenCalledWith(20_000)
+    await released()
+  })
+
+  it('end when a bound check turns critical, however briefly', async () => {
+    const [a, b] = await startPair()
+    const { catalog } = b.agent.node
+    catalog.register({ name: 'db', checks: [{ id: 'service:db', status: 'passing' }] })
+    const released = await hold(b, a, { ServiceChecks: [{ ID: 'service:db' }] })
+    const unbound = await b.session()
+    catalog.setStatus('db', 'critical')
+    expect(await b.text('PUT session/create', { Checks: ['service:db'] })).toBe(
+      "Check 'service:db' is in critical state",
+    )
+    catalog.setStatus('db', 'passing')
+    await released()
+    expect(await a.text('GET session/node/b')).toContain(unbound)
+  })
+
+  it.each(['close', 'leave'] as const)('end after their agent is gone by %s()', async (how) => {
+    const swim = { probeIntervalMs: 100, probeTimeoutMs: 50 }
+    const a = await KvAgent.start('a', { ...STRONG, swim })
+    const b = await KvAgent.start('b', { ...STRONG, swim }, a)
+    shortenLeases(b)
+    const released = await hold(b, a, {})
+    await b.agent[how]()
+    await released()
+  })
+
+  it('are not ended by an agent that does not see their node, while their own agent runs', async () => {
+    const [a, b] = await startPair()
+    const id = await b.session()
+    vi.spyOn(Math, 'random').mockReturnValue(0)
+    vi.spyOn(a.agent.node.catalog.view, 'node').mockReturnValue(undefined)
+    b.agent.node.catalog.register({ name: 'change' })
+    await waitUntil('a has the change', () => a.agent.node.catalog.view.instances('change').length > 0)
+    const { index } = await b.call(`GET session/info/${id}`)
+    expect(await b.text(`GET session/info/${id}?index=${index}&wait=500ms`)).toContain(id)
+  })
+})
+
+describe('/v1/txn', () => {
+  const keysOf = (text: string): string[] =>
+    (JSON.parse(text) as { Results: { KV: Pair }[] }).Results.map(({ KV }) => KV.Key)
+
+  it('replaces a tree of any size, including a key that is added meanwhile', async () => {
+    const [a, b] = await startPair()
+    for (const tree of ['t/a', 't/b'])
+      await a.call('PUT txn', Array.from({ length: 128 }, (_, at) => txn(['set', `${tree}${at}`])).flat())
+    beforeNextCommit(a, () => b.call('PUT kv/t/late'))
+    const replaced = await a.text('PUT txn', txn(['delete-tree', 't/'], ['set', 't/a10'], ['get-tree', 't/']))
+    expect([keysOf(replaced), await b.text('GET kv/?keys')]).toEqual([['t/a10', 't/a10'], '["t/a10"]'])
+  })
+
+  it('returns a tree as it was at the commit', async () => {
+    const [a, b] = await startPair()
+    await a.call('PUT txn', txn(['set', 't/1'], ['set', 't/2']))
+    beforeNextCommit(a, () => b.call('DELETE kv/t/1'))
+    expect(keysOf(await a.text('PUT txn', txn(['get-tree', 't/'], ['set', 'x'])))).toEqual(['t/2', 'x'])
+  })
+
+  it('applies nothing if a step fails, and keeps 64-bit flags', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    const failed = await a.call('PUT txn', txn(['set', 'k'], ['check-not-exists', 'k'], ['get', 'none']))
+    expect([failed.status, await a.pair('k')]).toEqual([409, undefined])
+    expect(JSON.parse(failed.text)).toMatchObject({ Results: null, Errors: [{ OpIndex: 1 }, { OpIndex: 2 }] })
+    const flags = '"Flags":18446744073709551615'
+    expect(await a.text('PUT txn', `[{"kv":{"verb":"set","key":"k",${flags}}}]`)).toContain(flags)
+  })
+
+  it('rejects what is malformed, too large or not allowed', async () => {
+    const secret = 's'.repeat(22)
+    const a = await KvAgent.start('a', { ...STRONG, acl: { tokens: { app: { secret, rules: ['kv:app/:write'] } } } })
+    const malformed = [
+      '',
+      '{}',
+      '['.repeat(100_000),
+      [{ Node: {} }],
+      ...[{ Value: '!' }, { Flags: -1 }, { Index: 1.5 }].map((more) => txn(['set', 'k', more])),
+    ]
+    for (const body of malformed) expect((await a.call('PUT txn', body)).status).toBe(400)
+    const Session = await a.session()
+    for (const [verb, length] of [
+      ['set', 129],
+      ['lock', 64],
+    ] as const) {
+      const steps = Array.from({ length }, (_, at) => txn([verb, `k${at}`, { Session }])).flat()
+      expect((await a.call('PUT txn', steps)).status).toBe(413)
+    }
+    await a.call('PUT kv/private')
+    for (const verb of ['get', 'set', 'delete-tree', 'check-not-exists'])
+      expect((await a.call('PUT txn', txn([verb, 'private']), secret)).text).toContain('Permission denied')
+    expect(keysOf((await a.call('PUT txn', txn(['get-tree', '']), secret)).text)).toEqual([])
+    expect(await a.text('GET kv/?keys')).toBe('["private"]')
+  })
+})

@@ -1,0 +1,117 @@
+import type { StrongEntry, StrongRange, StrongStore } from 'hearsay/plugins'
+import { ConsulError } from '../consul/route.ts'
+import { PENDING_REVISION, planCommit, toKvEntry } from './commit-plan.ts'
+import type { KvEntry, Listing, Watchable } from './entry.ts'
+import { evaluate, isTreeVerb, type KvOperation, type KvState, type Outcome } from './operations.ts'
+import { retryConflicts } from './retry.ts'
+import { type Sessions, validKey } from './sessions.ts'
+import { shareReads } from './shared-reads.ts'
+import { FOLDERS, MAX_OPERATIONS, readAll, StrongReader } from './strong-reader.ts'
+
+/**
+ * Keys, locks and transactions on a strong store. Every write is an optimistic transaction: it reads what it depends on,
+ * computes the result here, and commits only if nothing that it read has changed. Indexes are the store's revisions.
+ */
+export class StrongKv implements Watchable<KvEntry> {
+  readonly #store: StrongStore
+  readonly #sessions: Sessions
+  readonly #reader: StrongReader
+  /** The last transaction in line, by its first key. This agent's writers take turns instead of conflicting. */
+  readonly #queues = new Map<string, Promise<unknown>>()
+
+  constructor(store: StrongStore, sessions: Sessions, signal: AbortSignal) {
+    this.#store = store
+    this.#sessions = sessions
+    this.#reader = new StrongReader(store, FOLDERS.kv, signal)
+  }
+
+  get newestIndex(): number {
+    return this.#reader.changes.newest
+  }
+
+  readonly read: (range: StrongRange) => Promise<Listing<KvEntry>> = shareReads((range) =>
+    retryConflicts(async () => {
+      const listing = await this.#reader.read(range)
+      const entries = listing.entries.map(toKvEntry)
+      return (await this.#sessions.releaseInvalid(entries)) ? undefined : { entries, index: listing.index }
+    }),
+  )
+
+  subscribe(range: StrongRange, listener: () => void): () => void {
+    return this.#reader.changes.subscribe(range, listener)
+  }
+
+  /**
+   * Applies all steps, or none if the outcome has errors.
+   * @throws {HearsayError} The errors of the strong store.
+   */
+  transact(steps: readonly KvOperation[]): Promise<Outcome> {
+    const startedAt = performance.now()
+    const key = steps[0]?.key ?? ''
+    const run = (): Promise<Outcome> =>
+      retryConflicts(() => this.#attempt(steps), startedAt).finally(
+        () => this.#queues.get(key) === result && this.#queues.delete(key),
+      )
+    const result = (this.#queues.get(key) ?? Promise.resolve()).then(run, run)
+    this.#queues.set(key, result)
+    return result
+  }
+
+  async #attempt(steps: readonly KvOperation[]): Promise<Outcome | undefined> {
+    const keys = [...new Set(steps.flatMap(dependenciesOf))]
+    const treesOf = (verbs: (verb: string) => boolean): { prefix: string }[] =>
+      steps.flatMap(({ verb, key }) => (verbs(verb) ? { prefix: FOLDERS.kv + key } : []))
+    const read = await readAll(this.#store, withinLimit([...keys.map((key) => ({ key })), ...treesOf(isTreeVerb)]))
+    const state = toState(read.entries)
+    if (await this.#sessions.releaseInvalid([...state.entries.values()])) return undefined
+    const outcome = evaluate(steps, state, PENDING_REVISION)
+    if (outcome.errors.length > 0) return outcome
+    const deleted = [...state.entries.keys()].filter((key) => !outcome.entries.has(key))
+    const { guards, operations } = planCommit(steps, state.entries, outcome.entries, read.revision)
+    if (operations.length === 0) return evaluate(steps, state, read.revision)
+
+    // No guard notices a deletion in a tree, so the trees that the client reads are read again by the commit.
+    const trees = treesOf((verb) => verb === 'get-tree')
+    const { succeeded, revision, results } = await this.#store.transact({
+      guards: withinLimit([
+        ...keys.map((key) => ({ key, modRevision: read.entries.get(key)?.modRevision ?? 0 })),
+        ...guards,
+      ]),
+      operations: withinLimit([...trees.map((tree) => ({ type: 'get', ...tree }) as const), ...operations]),
+    })
+    if (!succeeded) return undefined
+    for (const key of deleted) this.#reader.changes.record(key, revision) // the next read may come before the watch
+    const others = [...read.entries.values()].filter(({ key }) => !trees.some(({ prefix }) => key.startsWith(prefix)))
+    return evaluate(
+      steps,
+      toState(new Map([...others, ...results.flat()].map((entry) => [entry.key, entry]))),
+      revision,
+    )
+  }
+}
+
+/** Returns the keys of the strong store that decide the outcome of a step. */
+function dependenciesOf({ verb, key, session = '' }: KvOperation): string[] {
+  if (isTreeVerb(verb)) return []
+  const usesSession = session !== '' && ['lock', 'unlock', 'check-session'].includes(verb)
+  return [
+    FOLDERS.kv + key,
+    ...(usesSession ? [validKey(session)] : []),
+    ...(verb === 'lock' ? [FOLDERS.delay + key] : []),
+  ]
+}
+
+function toState(stored: ReadonlyMap<string, StrongEntry>): KvState {
+  const entries = [...stored.values()].filter(({ key }) => key.startsWith(FOLDERS.kv)).map(toKvEntry)
+  return {
+    entries: new Map(entries.map((entry) => [entry.key, entry])),
+    isValidSession: (id) => stored.has(validKey(id)),
+    isInLockDelay: (key) => stored.has(FOLDERS.delay + key),
+  }
+}
+
+function withinLimit<T>(items: T[]): T[] {
+  if (items.length <= MAX_OPERATIONS) return items
+  const problem = `it needs ${items.length} operations of the strong store, and the limit is ${MAX_OPERATIONS}`
+  throw new ConsulError(413, `Transaction is too large: ${problem}. A lock or unlock counts twice.`)
+}

@@ -1,0 +1,75 @@
+import { HearsayError } from 'hearsay'
+import type { StrongEntry, StrongRange, StrongStore } from 'hearsay/plugins'
+import { ChangeIndex } from './change-index.ts'
+import type { Listing } from './entry.ts'
+
+/** The folders of the strong store that the KV API uses. */
+export const FOLDERS = {
+  /** `KEY`: an encoded value. */
+  kv: 'consul/kv/',
+  /** `ID`: a session. `ID/valid`: exists until the session is invalidated. `@AGENT`: exists while that agent runs. */
+  session: 'consul/session/',
+  /** `ID/KEY`: the session may hold the lock on this key. */
+  held: 'consul/held/',
+  /** `KEY`: exists during the key's lock delay. */
+  delay: 'consul/delay/',
+} as const
+
+/** The most guards, and the most operations, in a transaction of the strong store. */
+export const MAX_OPERATIONS = 128
+
+/** Reads one folder of the strong store for blocking queries. All of them share one watch, which the first read starts. */
+export class StrongReader {
+  readonly changes: ChangeIndex = new ChangeIndex()
+  readonly #store: StrongStore
+  readonly #folder: string
+  readonly #signal: AbortSignal
+  #isWatching = false
+
+  constructor(store: StrongStore, folder: string, signal: AbortSignal) {
+    this.#store = store
+    this.#folder = folder
+    this.#signal = signal
+  }
+
+  /** @param range - Relative to the folder. */
+  async read(range: StrongRange): Promise<Listing<StrongEntry>> {
+    const { entries, revision } = await this.#store.read(within(this.#folder, range))
+    if (!this.#isWatching) void this.#watch(revision)
+    this.changes.advance(revision)
+    const deletedAt = 'key' in range && entries.length > 0 ? 0 : this.changes.indexOf(range)
+    const changedAt = entries.reduce((index, { modRevision }) => Math.max(index, modRevision), deletedAt)
+    return { entries, index: Math.min(changedAt, revision) } // the watch may have seen a deletion that the read has not
+  }
+
+  async #watch(afterRevision: number): Promise<void> {
+    this.#isWatching = true
+    this.changes.reset(afterRevision)
+    try {
+      for await (const batch of this.#store.watch({ prefix: this.#folder }, { afterRevision, signal: this.#signal }))
+        for (const { key, revision, entry } of batch)
+          this.changes[entry === undefined ? 'record' : 'wake'](key.slice(this.#folder.length), revision)
+    } catch {
+      this.#isWatching = false // the queries read again, and the first of them restarts the watch
+      this.changes.reset(this.changes.newest)
+    }
+  }
+}
+
+/** Returns a range inside a folder. */
+export function within(folder: string, range: StrongRange): StrongRange {
+  return 'key' in range ? { key: folder + range.key } : { prefix: folder + range.prefix }
+}
+
+/** Reads up to {@link MAX_OPERATIONS} ranges at one revision. */
+export async function readAll(
+  store: StrongStore,
+  ranges: readonly StrongRange[],
+): Promise<{ readonly entries: ReadonlyMap<string, StrongEntry>; readonly revision: number }> {
+  const operations = ranges.map((range) => ({ type: 'get', ...range }) as const)
+  const { results, revision } = await store.transact({ operations }).catch((error: unknown) => {
+    const isUnknown = error instanceof HearsayError && error.code === 'ERR_OUTCOME_UNKNOWN'
+    throw isUnknown ? new HearsayError('ERR_UNAVAILABLE', 'the strong store did not respond to a read') : error
+  })
+  return { entries: new Map(results.flat().map((entry) => [entry.key, entry])), revision }
+}
