@@ -31,7 +31,7 @@ import { logEvents } from './log/log-events.ts'
 import { RecentLog } from './log/recent-log.ts'
 import { AgentMetrics } from './metrics/agent-metrics.ts'
 import type { OpenTelemetryMeter } from './metrics/open-telemetry.ts'
-import { type AgentNode, type AgentOptions, toNodeOptions, type ReloadResult } from './options.ts'
+import { type AgentNode, type AgentOptions, toNodeOptions, type Reconfigurable, type ReloadResult } from './options.ts'
 import { Readiness } from './readiness.ts'
 import { RecentWarnings } from './recent-warnings.ts'
 import { strongStorePlugins } from './strong/options.ts'
@@ -232,7 +232,11 @@ export class Agent implements AsyncDisposable {
    * const { applied, needRestart } = await agent.reload()
    */
   async reload(): Promise<ReloadResult> {
-    if (this.#options.reload !== undefined) return this.#options.reload(this.node, this.services)
+    const configure: Reconfigurable['configure'] = async (options) => {
+      this.#servers.consul.acl = new Acl(options.acl)
+      await this.services.configure(options)
+    }
+    if (this.#options.reload !== undefined) return this.#options.reload(this.node, { configure })
     throw new HearsayError(
       'ERR_UNSUPPORTED',
       'this agent has no configuration to reload: it was created without the "reload" option',

@@ -1,5 +1,6 @@
 /** The hearsay agent: a node with an HTTP API, Serf RPC, metrics and event handlers. */
 export { Agent, type AgentNode, type AgentOptions, createAgent, type ReloadResult } from './agent.ts'
+export type { Reconfigurable } from './options.ts'
 export type { AgentStoreOptions } from './agent-stores.ts'
 export { agentOptions, logOptions } from './config/agent-options.ts'
 export { checkConfig, type CheckedConfig } from './config/check-config.ts'

@@ -6,7 +6,6 @@ import type { DnsOptions } from './dns/dns-options.ts'
 import type { HandlerOptions } from './handlers/handler-options.ts'
 import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
 import type { StrongStoreOptions } from './strong/options.ts'
-import type { AgentServices } from './services/agent-services.ts'
 import type { ServiceOptions } from './services/api.ts'
 
 type AgentPlugins = readonly [ReturnType<typeof catalog>]
@@ -20,6 +19,16 @@ export interface ReloadResult {
   readonly applied: readonly string[]
   /** Settings that take effect after a restart. */
   readonly needRestart: readonly string[]
+}
+
+/** What the `reload` option can change in a running agent. */
+export interface Reconfigurable {
+  /**
+   * Replaces these options. One that is left out returns to its default.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE`.
+   */
+  configure(options: Pick<AgentOptions, 'acl' | 'services' | 'checks' | 'nodeMeta'>): Promise<void>
 }
 
 /** Options for {@link createAgent}: all node options, plus the agent's servers, stores and event handlers. */
@@ -81,7 +90,7 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
   /** Programs to run on membership events, user events and queries. */
   readonly handlers?: readonly HandlerOptions[] | undefined
   /** The implementation of `agent.reload()`. Without it, `reload()` rejects with `ERR_UNSUPPORTED`. */
-  readonly reload?: ((node: HearsayNode, services: AgentServices) => Promise<ReloadResult>) | undefined
+  readonly reload?: ((node: HearsayNode, target: Reconfigurable) => Promise<ReloadResult>) | undefined
 }
 
 /** Returns the options without the agent-specific ones. */

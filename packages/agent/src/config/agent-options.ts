@@ -9,6 +9,7 @@ import type { AgentOptions } from '../options.ts'
 import { readDefinitions } from '../services/read-settings.ts'
 import { ConfigError } from './config-error.ts'
 import { oneOf, listOf, settingValue } from './load-config.ts'
+import { readAcl } from './read-acl.ts'
 import { readDns } from './read-dns.ts'
 import { readHandlers } from './read-handlers.ts'
 import { coerceSettings } from './coerce-settings.ts'
@@ -59,6 +60,7 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     http: parseOff(settingValue<string>(settings, 'http')),
     token: readSecret(settings, 'tokenFile'),
     tokenDir: settingValue(settings, 'tokenDir'),
+    acl: readAcl(settings),
     rpc: parseOff(settingValue<string>(settings, 'rpc')),
     rpcAuthKey: readSecret(settings, 'rpcAuthFile'),
     monitor: settingValue(settings, 'monitor'),

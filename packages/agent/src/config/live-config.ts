@@ -1,13 +1,12 @@
 import type { HearsayNode } from 'hearsay'
 import type { AdjustableLogger } from '../log/log-level.ts'
-import type { ReloadResult } from '../options.ts'
-import type { AgentServices } from '../services/agent-services.ts'
+import type { Reconfigurable, ReloadResult } from '../options.ts'
 import { checkConfig } from './check-config.ts'
 import { type ConfigSources, loadConfig, type LoadedConfig } from './load-config.ts'
 import type { SettingsMap } from './values.ts'
 
 /** The settings that can change without a restart. */
-const RELOADABLE: readonly string[] = ['tags', 'logLevel', 'services', 'checks', 'nodeMeta']
+const RELOADABLE: readonly string[] = ['tags', 'logLevel', 'acl', 'aclOpenLoopback', 'services', 'checks', 'nodeMeta']
 
 /**
  * The configuration of a running agent, which can be reloaded from its sources.
@@ -15,7 +14,7 @@ const RELOADABLE: readonly string[] = ['tags', 'logLevel', 'services', 'checks',
  * @example
  * const { config, settings } = await LiveConfig.load({ flags: {}, environment: process.env, file: 'hearsay.yaml' })
  * const logger = openLog(logOptions(settings))
- * const reload: AgentOptions['reload'] = (node, services) => config.reload(node, logger, services)
+ * const reload: AgentOptions['reload'] = (node, target) => config.reload(node, logger, target)
  * const agent = await createAgent({ ...agentOptions(settings), logger, reload })
  */
 export class LiveConfig {
@@ -35,20 +34,20 @@ export class LiveConfig {
   }
 
   /**
-   * Reloads the configuration, and applies `tags` and `logLevel` and, if `services` is given, `services`, `checks` and
-   * `nodeMeta`. An invalid configuration changes nothing.
+   * Reloads the configuration, and applies `tags` and `logLevel` and, if `target` is given, `acl`, `services`, `checks`
+   * and `nodeMeta`. An invalid configuration changes nothing.
    *
    * @throws {ConfigError} If the new configuration is invalid.
    * @throws {HearsayError} `ERR_CLOSED` if the node is closed.
    */
-  async reload(node: HearsayNode, logger: AdjustableLogger, services?: AgentServices): Promise<ReloadResult> {
+  async reload(node: HearsayNode, logger: AdjustableLogger, target?: Reconfigurable): Promise<ReloadResult> {
     const { settings } = await loadConfig(this.#sources)
     const { options, log } = checkConfig(settings, 'the configuration')
     const changed = changedKeys(this.#running, settings)
     const applied = changed.filter((key) => RELOADABLE.includes(key))
     if (applied.includes('tags')) node.setTags(options.tags ?? {})
     this.#running = withKeys(this.#running, settings, ['tags']) // the next step may exceed a limit of the catalog
-    await services?.configure(options)
+    await target?.configure(options)
     if (applied.includes('logLevel')) logger.level = log.level
     this.#running = withKeys(this.#running, settings, applied)
     return { applied, needRestart: changed.filter((key) => !RELOADABLE.includes(key)) }

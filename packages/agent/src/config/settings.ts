@@ -62,6 +62,13 @@ export const SETTINGS: readonly Setting[] = [
     placeholder: 'DIR',
     help: 'directory in which the generated token is saved for the CLI (default ~/.hearsay)',
   },
+  { key: 'acl', kind: 'documents', placeholder: 'JSON', help: 'tokens and rules of the Consul-compatible API' },
+  {
+    key: 'aclOpenLoopback',
+    kind: 'switch',
+    placeholder: '',
+    help: 'allow every request to the Consul-compatible API from loopback, as Consul does by default',
+  },
   {
     key: 'rpc',
     kind: 'text',

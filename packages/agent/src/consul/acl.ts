@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { HearsayError } from 'hearsay'
+import { checkOptionTypes } from 'hearsay/internal'
 import type { AgentAccess } from '../access/agent-access.ts'
 import { type AclResource, ConsulError, type ConsulRequest, type Permissions } from './route.ts'
 
@@ -43,7 +44,7 @@ export class RulePermissions implements Permissions {
     this.rules = rules
     this.tokenName = tokenName
     this.#grants = rules.map((rule) => {
-      const [, resource, name = '', access] = RULE.exec(rule) ?? []
+      const [, resource, name = '', access] = (typeof rule === 'string' ? RULE.exec(rule) : null) ?? []
       if (resource === undefined)
         throw badAcl(`the rule "${rule}" must be RESOURCE:NAME:read or :write, for one of ${RESOURCES.join(', ')}`)
       const isPrefix = name === '' || name.endsWith('*') || resource === 'kv'
@@ -66,7 +67,7 @@ export class RulePermissions implements Permissions {
     const message =
       this.tokenName === undefined
         ? `anonymous token ${lacks}. ${TOKEN_ADVICE}, or start the agent with --acl-open-loopback`
-        : `token with AccessorID '${this.tokenName}' ${lacks}. Add the rule to "acl.tokens.${this.tokenName}.rules"`
+        : `token with AccessorID '${this.tokenName}' ${lacks}. Add a rule to the token in the "acl" setting`
     throw new ConsulError(403, `Permission denied: ${message}`)
   }
 }
@@ -97,15 +98,20 @@ export class Acl {
 
   /** @throws HearsayError ERR_BAD_OPTION */
   constructor(options: AclOptions = {}) {
+    const list = ['array'] as const
+    const types = { anonymous: list, anonymousRemote: list, hosts: list }
+    checkOptionTypes(options, { tokens: ['object'], openLoopback: ['boolean'], ...types })
     const { tokens = {}, anonymous = ['service::read', 'node::read'], anonymousRemote = [], hosts = [] } = options
     const grant = (rules: readonly string[], name?: string): ByOrigin => ({
       loopback: new RulePermissions([...rules, ...anonymous, ...anonymousRemote], name),
       remote: new RulePermissions([...rules, ...anonymousRemote], name),
     })
-    this.hosts = hosts.map((host) => host.toLowerCase())
+    this.hosts = hosts.map((host) => String(host).toLowerCase())
     this.#anonymous = grant([])
     this.#isLoopbackOpen = options.openLoopback === true
     for (const [name, token] of Object.entries(tokens)) {
+      checkOptionTypes(token, { secret: ['string'], secretSha256: ['string'], rules: list })
+      if (token.rules === undefined) throw badAcl(`the token "${name}" needs "rules"`)
       const hash = secretHash(name, token)
       if (this.#tokens.has(hash)) throw badAcl(`the token "${name}" has the same secret as another token`)
       this.#tokens.set(hash, grant(token.rules, name))

@@ -48,6 +48,7 @@ async function loadValid(flags: CollectedFlags, file: string | undefined): Promi
 function redact(key: string, value: SettingValue, options: AgentOptions): unknown {
   const { handlers = [], tags = {} } = options
   if (key === 'services' || key === 'checks') return options[key]?.map(({ id, name }) => id ?? name) // checks hold secrets
+  if (key === 'acl') return { ...options.acl, tokens: Object.keys(options.acl?.tokens ?? {}) }
   if (key === 'key') return HIDDEN
   if (key === 'tags') return redactTags(tags)
   if (key === 'join') return (value as readonly string[]).map(redactSeed)

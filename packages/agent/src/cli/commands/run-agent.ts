@@ -50,7 +50,7 @@ async function configure(
     const logger = openLog(logOptions(settings))
     for (const warning of warnings) logger.warn({}, warning)
     if (collected['key'] !== undefined) hideKeyFlag(logger)
-    return { options: { ...options, logger, reload: (node, services) => config.reload(node, logger, services) }, logger }
+    return { options: { ...options, logger, reload: (node, target) => config.reload(node, logger, target) }, logger }
   } catch (error) {
     if (error instanceof ConfigError) throw new CliError(EXIT.usage, error.message, { cause: error })
     throw error

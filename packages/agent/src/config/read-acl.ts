@@ -1,0 +1,41 @@
+import { readFileSync } from 'node:fs'
+import { errorMessage } from 'hearsay/internal/base'
+import { Acl, type AclOptions, type AclToken } from '../consul/acl.ts'
+import { ConfigError } from './config-error.ts'
+import { settingValue } from './load-config.ts'
+import type { SettingsMap } from './values.ts'
+
+/** Parses and validates `acl` and `aclOpenLoopback`. The tokens of several files are combined. @throws {ConfigError} */
+export function readAcl(settings: SettingsMap): AclOptions | undefined {
+  const documents = (settings.get('acl')?.value ?? []) as readonly { readonly json: string; readonly origin: string }[]
+  let acl: AclOptions | undefined
+  for (const { json, origin } of documents) {
+    try {
+      const { tokens = {}, ...others } = parseObject(json)
+      const read = Object.entries(tokens).map(([name, token]) => [name, readToken(name, token)] as const)
+      acl = { ...acl, ...others, tokens: { ...acl?.tokens, ...Object.fromEntries(read) } }
+      void new Acl(acl)
+    } catch (error) {
+      throw new ConfigError(origin, errorMessage(error))
+    }
+  }
+  const openLoopback = settingValue<boolean>(settings, 'aclOpenLoopback')
+  return openLoopback === undefined ? acl : { ...acl, openLoopback }
+}
+
+function parseObject(json: string): AclOptions {
+  try {
+    if (json.trimStart().startsWith('{')) return JSON.parse(json) as AclOptions
+  } catch {
+    // Reported below, without the parser's message, which could quote a secret.
+  }
+  throw new Error('acl must be a map, as in {"anonymous": ["service::read"]}')
+}
+
+/** A configuration holds no secrets, so that it can be printed and passed on the command line. */
+function readToken(name: string, token: (AclToken & { readonly secretFile?: string }) | null): AclToken {
+  const { secretFile, ...others } = token ?? { rules: [] }
+  if (others.secret !== undefined || (secretFile === undefined) === (others.secretSha256 === undefined))
+    throw new Error(`acl: the token "${name}" needs either "secretFile" or "secretSha256"`)
+  return secretFile === undefined ? others : { ...others, secret: readFileSync(String(secretFile), 'utf8').trim() }
+}
