@@ -171,17 +171,16 @@ describe('names', () => {
     const { ask } = await start()
     const reply = await ask(name, type, { tcp: true })
     const status = typeof expected === 'string' ? expected : 'NOERROR'
-    const isAuthoritative = ['NOERROR', 'NXDOMAIN'].includes(status)
+    const hasSoa = ['NOERROR', 'NXDOMAIN'].includes(status)
     expect(reply).toMatchObject({
       rcode: status,
-      flag_aa: isAuthoritative,
+      flag_aa: status !== 'REFUSED',
       flag_rd: true,
       flag_ra: false,
       flag_tc: false,
     })
     expect(recordLines(reply.answers)).toEqual(typeof expected === 'string' ? [] : expected)
-    if (isAuthoritative && reply.answers.length === 0)
-      expect(reply.authorities).toMatchObject([{ name: 'consul', type: 'SOA' }])
+    if (hasSoa && reply.answers.length === 0) expect(reply.authorities).toMatchObject([{ name: 'consul', type: 'SOA' }])
   })
 
   it('repeats the case of the question, and sends the address of each SRV target', async () => {

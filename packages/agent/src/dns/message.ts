@@ -122,7 +122,7 @@ export function encodeResponse(
   const isComplete = hasAllSections && (additional[written]?.type ?? 'TXT') === 'TXT'
   scratch.writeUInt16BE(written + (hasOpt ? 1 : 0), 10)
   let flags = FLAG.response | (packet.readUInt16BE(2) & FLAG.copied) | (RCODES[status] & 15)
-  if (status === 'NOERROR' || status === 'NXDOMAIN') flags |= FLAG.authoritative
+  if (query.error === undefined && status !== 'REFUSED') flags |= FLAG.authoritative
   if (isUdp && !isComplete) flags |= FLAG.truncated
   scratch.writeUInt16BE(flags, 2)
   let end = writer.offset
