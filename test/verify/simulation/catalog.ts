@@ -34,6 +34,7 @@ export const check: Check = {
     report.expect(isSynced, 'some nodes did not become ready')
     report.figure('cold start, until all nodes are ready', cluster.sim.now / 1000, 's')
     cluster.runUntil(() => cluster.hasConverged())
+    cluster.sim.run(2000)
     const idle = cluster.bytesPerSecond(() => cluster.sim.run(3000))
     report.figure('idle traffic per node, with SWIM', idle, 'B/s')
     report.progress('changing services')
@@ -146,7 +147,7 @@ function measureFailures(cluster: CatalogCluster, count: number, report: Report)
   sim.onEvent((_, event) => void ((event as MembershipEvent).type === 'member-gone' && (lastAt = sim.now)))
   const times = Array.from({ length: count }, (_, victim) => {
     const crashedAt = sim.now
-    sim.nodes[victim]?.crash()
+    sim.nodes[victim]?.pause() // silent, whereas a crashed process refuses connections
     const isGone = (): boolean => cluster.live.every((node) => layers[node]?.stateOf(nodeName(victim)) === undefined)
     report.expect(cluster.runUntil(isGone), 'some nodes did not notice a failure')
     return lastAt - crashedAt

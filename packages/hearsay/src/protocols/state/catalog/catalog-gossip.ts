@@ -196,8 +196,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
       free -= deltaBytes(delta)
     }
     this.#unpushed.clear()
-    // With ln(n) + c targets, a push misses a member with probability e^-c (Kermarrec et al. 2003).
-    const fanout = 2 + Math.ceil(0.7 * (32 - Math.clz32(this.#peers.liveCount)))
+    // With ln(n) + c targets, a push misses any member at all with probability e^-c (Kermarrec et al. 2003).
+    const fanout = 4 + Math.ceil(0.7 * (32 - Math.clz32(this.#peers.liveCount)))
     for (const peer of this.#peers.sample(fanout))
       for (const deltas of packets) this.#env.send(peer, { tag: CATALOG_TAGS.push, deltas }, 'datagram')
   }
