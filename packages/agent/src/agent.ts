@@ -37,6 +37,7 @@ import { RecentWarnings } from './recent-warnings.ts'
 import { strongStorePlugins } from './strong/options.ts'
 import type { AgentServices } from './services/agent-services.ts'
 import { loadServices, type SavedServices, ServiceFeature } from './services/service-feature.ts'
+import { StrongCatalog } from './strong/strong-catalog.ts'
 import { VERSION } from './version.ts'
 
 export type { AgentNode, AgentOptions, ReloadResult }
@@ -63,6 +64,7 @@ export class Agent implements AsyncDisposable {
   readonly #stores: AgentStores
   readonly #services: ServiceFeature
   readonly #kv: AgentKv
+  readonly #strongCatalog: StrongCatalog | undefined
   readonly #warnings: RecentWarnings
   readonly #handlers: EventHandlers
   readonly #startedAt: number = performance.now()
@@ -84,6 +86,8 @@ export class Agent implements AsyncDisposable {
     this.#stores = new AgentStores(node, options.dataDir, options.stores ?? {})
     this.#warnings = new RecentWarnings(node)
     this.#services = new ServiceFeature(node, options, saved, log, (warning) => this.#warnings.add(warning))
+    this.#strongCatalog =
+      this.strongStore && new StrongCatalog(node, this.strongStore, log, (warning) => this.#warnings.add(warning))
     this.#handlers = this.#createHandlers()
     this.#readiness = new Readiness(node)
     this.#dns = new DnsServer({ catalog: node.catalog, nodeName: node.name }, dnsSettings(options.dns), options.logger)
@@ -112,6 +116,7 @@ export class Agent implements AsyncDisposable {
   async start(): Promise<void> {
     this.#handlers.start()
     await this.#services.start() // first, so that the node announces its services with its first message
+    this.#strongCatalog?.start()
     await this.#stores.openAtStartup()
     this.#kv.start()
     await this.#servers.listen()
@@ -293,6 +298,7 @@ export class Agent implements AsyncDisposable {
   #addConsulRoutes(consul: ConsulApi): void {
     consul.router.add(refusalRoutes())
     consul.router.add(this.#services.routes(consul.blocking))
+    this.#strongCatalog?.attach(consul, this.#services)
   }
 
   #createHandlers(): EventHandlers {
@@ -316,7 +322,8 @@ export class Agent implements AsyncDisposable {
 
   #leave(): Promise<LeaveResult> {
     this.#readiness.leave()
-    this.#leaving ??= this.node.leave({ timeoutMs: this.#options.leaveTimeoutMs }).then((result) => {
+    const leave = (): Promise<LeaveResult> => this.node.leave({ timeoutMs: this.#options.leaveTimeoutMs })
+    this.#leaving ??= (this.#strongCatalog?.leave().then(leave) ?? leave()).then((result) => {
       const unconfirmed = result.unconfirmed.map(({ kind, name }) => `${kind} ${name}`)
       if (result.unconfirmed.some(({ isOnDisk }) => !isOnDisk))
         this.#log.error({ unconfirmed }, 'left the cluster with data that no peer confirmed')
@@ -342,6 +349,7 @@ export class Agent implements AsyncDisposable {
 
   async #close(): Promise<void> {
     this.#kv.close()
+    this.#strongCatalog?.close()
     await Promise.all([
       this.#servers.close(),
       this.#dns.close(),
@@ -389,7 +397,7 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   void new Acl(options.acl) // validates the rules before a port is bound
   dnsSettings(options.dns)
   checkLeaveTimeout(options)
-  const plugins = [...strongStorePlugins(options.strongStore, dataDir), kvPeers()]
+  const plugins = [...strongStorePlugins(options), kvPeers()]
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
   const saved = await loadServices(options)

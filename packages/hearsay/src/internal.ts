@@ -21,6 +21,9 @@ export { type RingDescription, type RingParticipant, describeRings } from './plu
 export { SHARD_COUNT, shardOf } from './protocols/sharding/placement.ts'
 
 // Copies of the catalog and their validation, for the agent's Consul-compatible interfaces
+export { ownEntries } from './plugins/catalog/catalog.ts'
+export { decodeRecord } from './plugins/catalog/entries.ts'
+export { withSerfHealth } from './plugins/catalog/listing.ts'
 export { toNode, toService, worstStatus } from './plugins/catalog/records.ts'
 export { selectInstances } from './plugins/catalog/select.ts'
 export { CatalogTable } from './plugins/catalog/table.ts'
@@ -46,6 +49,7 @@ export { hasValue } from './protocols/state/store/record.ts'
 // Runtime utilities
 export { fileError } from './host/file-error.ts'
 export { BoundedStream } from './node/bounded-stream.ts'
+export { Waiters } from './plugins/ring/waiters.ts'
 export { WarningRateLimiter } from './node/warning-rate-limiter.ts'
 export type { ProgramFailure, ProgramResult } from './platform/programs/program-api.ts'
 export { ProcessGroup } from './platform/programs/process-group.ts'

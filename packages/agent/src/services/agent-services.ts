@@ -19,7 +19,8 @@ import { type Change, Registry, type RegistryContext } from './registry.ts'
  * `agent.services`: the services and health checks of this agent, which it publishes to the catalog.
  *
  * A change is in effect when its method returns. With a `dataDir`, the promise resolves once the change is durable, or
- * rejects with `ERR_FILE` or `ERR_DISK_FULL`, and the agent keeps trying to save it. Every change can also reject with
+ * rejects with `ERR_FILE` or `ERR_DISK_FULL`, and the agent keeps trying to save it. With a `strongStore`, it also
+ * waits for that store, or rejects with `ERR_UNAVAILABLE` while the agent keeps trying. Every change can also reject with
  * `ERR_BAD_OPTION`, `ERR_TOO_LARGE` or `ERR_CLOSED`, and then has no effect.
  *
  * @example

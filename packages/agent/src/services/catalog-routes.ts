@@ -11,7 +11,11 @@ import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
 type Edit = (parts: ExternalParts, name: string, body: JsonFields, permissions: Permissions) => void
 
 /** Returns `/v1/catalog/register` and `/v1/catalog/deregister`, which manage external nodes. */
-export function externalNodeRoutes(nodes: ExternalNodes, node: HearsayNode, datacenter: string): ConsulRoute[] {
+export function externalNodeRoutes(
+  nodes: Pick<ExternalNodes, 'update'>,
+  node: HearsayNode,
+  datacenter: string,
+): ConsulRoute[] {
   const route = (verb: string, edit: Edit): ConsulRoute => ({
     methods: ['PUT'],
     path: `/v1/catalog/${verb}`,

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { HearsayError, type NodeWarning, type ReplicatedStore } from 'hearsay'
 import { errorMessage, sampleItems } from 'hearsay/internal/base'
-import type { HealthCheck, NodeDescription } from 'hearsay/plugins'
+import type { ExternalNode, HealthCheck, NodeDescription } from 'hearsay/plugins'
 import type { AgentNode } from '../options.ts'
 import type { LocalService } from './api.ts'
 
@@ -120,12 +120,10 @@ export class ExternalNodes {
     if (this.#inviting === undefined && !store.isClosed) this.#startInviting(store)
   }
 
-  #list(name: string, { node, services, checks }: ExternalParts): void {
-    if (node === undefined) return void this.#node.catalog.deregisterNode(name)
-    const checksOf = (id: string): HealthCheck[] =>
-      [...checks.values()].flatMap(({ serviceId, ...check }) => (serviceId === id ? check : []))
-    const listed = [...services.values()].map((service) => ({ ...service, checks: checksOf(service.id) }))
-    this.#node.catalog.registerNode({ ...node, checks: checksOf(''), services: listed }, { gossip: false })
+  #list(name: string, parts: ExternalParts): void {
+    const external = toExternalNode(parts)
+    if (external === undefined) this.#node.catalog.deregisterNode(name)
+    else this.#node.catalog.registerNode(external, { gossip: false })
   }
 
   /** Invitations spread like a rumor. New members are invited at once, and the periodic ones make up for any loss. */
@@ -162,6 +160,14 @@ export class ExternalNodes {
     if (code !== 'ERR_CLOSED')
       this.#warn({ code, message: `external nodes: could not ${action}: ${errorMessage(error)}` })
   }
+}
+
+/** Returns a node as the catalog lists it, or undefined if it has been removed. */
+export function toExternalNode({ node, services, checks }: ExternalParts): ExternalNode | undefined {
+  const checksOf = (id: string): HealthCheck[] =>
+    [...checks.values()].flatMap(({ serviceId, ...check }) => (serviceId === id ? check : []))
+  const listed = [...services.values()].map((service) => ({ ...service, checks: checksOf(service.id) }))
+  return node && { ...node, checks: checksOf(''), services: listed }
 }
 
 function prefixOf(name: string): string {

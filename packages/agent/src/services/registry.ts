@@ -16,6 +16,8 @@ export interface RegistryContext {
   readonly options: ServiceOptions
   readonly log: Logger
   readonly warn: (warning: NodeWarning) => void
+  /** Resolves when the strong store, if there is one, has all changes. */
+  readonly confirmed?: () => Promise<void> | undefined
   /** The file that holds the registrations, and its records at startup. */
   readonly saved: { readonly path: string; readonly records: Map<string, unknown> } | undefined
 }
@@ -156,6 +158,7 @@ export class Registry {
   /** Resolves when all changes are durable. @throws {HearsayError} `ERR_FILE` or `ERR_DISK_FULL` */
   async flushed(): Promise<void> {
     await this.#journal?.flushed()
+    await this.#context.confirmed?.()
   }
 
   async close(): Promise<void> {

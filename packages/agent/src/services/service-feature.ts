@@ -29,6 +29,8 @@ export async function loadServices(options: AgentOptions): Promise<SavedServices
 /** The agent's own services, the external nodes, and the routes of both. */
 export class ServiceFeature {
   readonly local: AgentServices
+  /** With a strong store, a change is acknowledged only once these functions have resolved. */
+  writeThrough: { readonly local: () => Promise<void>; readonly external: ExternalNodes['update'] } | undefined
   readonly #node: AgentNode
   readonly #external: ExternalNodes
 
@@ -44,14 +46,19 @@ export class ServiceFeature {
       record(warning)
     }
     this.#node = node
-    this.local = new AgentServices({ nodeName: node.name, catalog: node.catalog, options, saved, log, warn })
+    const confirmed = (): Promise<void> | undefined => this.writeThrough?.local()
+    this.local = new AgentServices({ nodeName: node.name, catalog: node.catalog, options, saved, log, warn, confirmed })
     this.#external = new ExternalNodes(node, options.dataDir && join(options.dataDir, '.external-nodes'), warn)
   }
 
   routes(blocking: BlockingQueries): ConsulRoute[] {
     const { name, catalog } = this.#node
     const { routes } = new ServiceRoutes(this.local, name, catalog.view, blocking)
-    return [...routes, ...externalNodeRoutes(this.#external, this.#node, catalog.view.datacenter)]
+    const update: ExternalNodes['update'] = async (node, edit) => {
+      await this.#external.update(node, edit)
+      await this.writeThrough?.external(node, edit)
+    }
+    return [...routes, ...externalNodeRoutes({ update }, this.#node, catalog.view.datacenter)]
   }
 
   /** Publishes the agent's own services before it returns, and then lists the external nodes. */

@@ -6,14 +6,22 @@ import { type AnyPlugin, embeddedStore, type Plugin } from 'hearsay/plugins'
 /** Cannot collide with a replicated store, because their directories never start with a dot. */
 const FOLDER = '.strong-store'
 
-/** The agent's strong store: embedded on the agent with this name, or in etcd. It must be the same on all agents. */
+/**
+ * The agent's strong store: embedded on the agent with this name, or in etcd, where the prefix defaults to
+ * `hearsay/DATACENTER/`. It must be the same on all agents of a datacenter.
+ */
 export type StrongStoreOptions = { readonly embedded: string } | { readonly etcd: EtcdOptions }
 
 /**
  * Returns the plugins that add `node.strongStore`: one, or none without a strong store.
  * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_BAD_CERTIFICATE`.
  */
-export function strongStorePlugins(options: StrongStoreOptions | undefined, dataDir: string | undefined): AnyPlugin[] {
+export function strongStorePlugins(agent: {
+  readonly strongStore?: StrongStoreOptions | undefined
+  readonly dataDir?: string | undefined
+  readonly datacenter?: string | undefined
+}): AnyPlugin[] {
+  const { strongStore: options, dataDir, datacenter = 'dc1' } = agent
   if (options === undefined) return []
   checkOptionTypes<{ embedded?: string; etcd?: EtcdOptions }>(options, { embedded: ['string'], etcd: ['object'] })
   if (Object.keys(options).length !== 1)
@@ -22,7 +30,7 @@ export function strongStorePlugins(options: StrongStoreOptions | undefined, data
     return [
       embeddedStore({ server: options.embedded, path: dataDir === undefined ? undefined : join(dataDir, FOLDER) }),
     ]
-  const strongStore = etcdStore(options.etcd)
+  const strongStore = etcdStore({ ...options.etcd, prefix: options.etcd.prefix ?? `hearsay/${datacenter}/` })
   const plugin: Plugin = {
     name: 'etcd-store',
     setup(context) {

@@ -4,7 +4,7 @@ import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
 import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
 import type { MountedProtocol } from '../../node/plugin.ts'
 import type { CatalogGossip } from '../../protocols/state/catalog/catalog-gossip.ts'
-import { entryBytes } from '../../protocols/state/catalog/owner-state.ts'
+import { entryBytes, type OwnerState } from '../../protocols/state/catalog/owner-state.ts'
 import { type CatalogEvent, MAX_ENTRY_BYTES, MAX_STATE_BYTES } from '../../protocols/state/catalog/protocol.ts'
 import type { Context } from '../shared/context.ts'
 import { Operation } from '../shared/pending-operations.ts'
@@ -72,6 +72,11 @@ export class NodeCatalog implements Catalog {
 
   get isReady(): boolean {
     return this.#layer.isReady
+  }
+
+  /** @internal */
+  get own(): OwnerState {
+    return this.#layer.own
   }
 
   register(registration: ServiceRegistration): void {
@@ -246,6 +251,11 @@ export class NodeCatalog implements Catalog {
     if (this.#announcedAfter !== undefined && this.#context.membership.swim.layer.liveCount > 1)
       await new Promise<void>((resolve) => host.schedule(ANNOUNCEMENT_MS, resolve))
   }
+}
+
+/** Returns the entries that a node gossips, for a copy in a strong store. */
+export function ownEntries(catalog: Catalog): Readonly<Pick<OwnerState, 'version' | 'entries'>> {
+  return (catalog as NodeCatalog).own
 }
 
 function tooLarge(what: string, bytes: number, maxBytes: number): HearsayError {

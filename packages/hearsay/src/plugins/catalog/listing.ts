@@ -175,7 +175,7 @@ export class Listing {
       if (record.kind !== 'node') continue
       const { node } = record
       const rank = node.name === member ? RANKS.member : isFailed ? RANKS.failedExternal : RANKS.external
-      const checks = Object.freeze([isFailed ? FAILED : ALIVE, ...node.checks.filter(({ id }) => id !== ALIVE.id)])
+      const checks = withSerfHealth(node.checks, isFailed)
       claims.set(node.name, { node: { ...node, checks }, services: [], rank })
     }
     for (const record of all) if (record.kind === 'service') claims.get(record.node)?.services.push(record.service)
@@ -195,6 +195,11 @@ export class Listing {
       this.table.set(best.node, best.services)
     }
   }
+}
+
+/** Returns a node's checks, with the one that reports whether its member has failed. */
+export function withSerfHealth(checks: readonly HealthCheck[], isFailed: boolean): readonly HealthCheck[] {
+  return Object.freeze([isFailed ? FAILED : ALIVE, ...checks.filter(({ id }) => id !== ALIVE.id)])
 }
 
 function asCritical(record: CatalogRecord): CatalogRecord {

@@ -1,0 +1,42 @@
+import type { StrongOperation } from 'hearsay/plugins'
+
+/** The keys of the catalog in the strong store. */
+export const KEYS = {
+  /** Everything that a consistent read sees. */
+  all: 'catalog/',
+  /** Put by every transaction that changes the catalog, so that one read tells whether a copy is current. */
+  version: 'catalog/version',
+  /** `agent/NAME` is `alive` or `failed`. */
+  agent: 'catalog/agent/',
+  /** `entry/AGENT\nKEY` is a copy of one of the entries that an agent gossips. */
+  entry: 'catalog/entry/',
+  /** `external/NODE` holds a node of `/v1/catalog/register`. */
+  external: 'catalog/external/',
+  /** `presence/AGENT` has the agent's lease. Each of its writes is guarded by this key, and puts it again. */
+  presence: 'presence/',
+} as const
+
+/** Returns the operation that puts a text. */
+export function put(key: string, text: string, lease?: string): StrongOperation {
+  return { type: 'put', key, value: Buffer.from(text), lease }
+}
+
+/** Returns the prefix of an agent's entries. */
+export function entriesOf(agent: string): string {
+  return `${KEYS.entry}${agent}\n`
+}
+
+/** Returns the operations that remove an agent from the catalog. */
+export function removal(agent: string): StrongOperation[] {
+  return [
+    { type: 'delete', prefix: entriesOf(agent) },
+    { type: 'delete', key: KEYS.agent + agent },
+    { type: 'delete', key: KEYS.presence + agent },
+    put(KEYS.version, ''),
+  ]
+}
+
+/** Decodes a value. */
+export function textOf(value: Uint8Array): string {
+  return Buffer.from(value.buffer, value.byteOffset, value.length).toString()
+}

@@ -1,0 +1,175 @@
+import { HearsayError, type NodeWarning } from 'hearsay'
+import { decodeRecord, ownEntries, Waiters } from 'hearsay/internal'
+import { errorMessage } from 'hearsay/internal/base'
+import type { StrongOperation, StrongStore } from 'hearsay/plugins'
+import type { AgentNode } from '../options.ts'
+import { entriesOf, KEYS, put, removal, textOf } from './catalog-keys.ts'
+import { CONFIRM_TIMEOUT_MS, TIMERS } from './deadline.ts'
+
+const PRESENCE_TTL_MS = 10_000
+/** With entries of at most 64 KiB, a transaction stays within the store's limits. */
+const MAX_BATCH_OPERATIONS = 120
+const MAX_BATCH_BYTES = 786_432
+const RETRY_MS = 500
+
+/** What the store holds for this agent. It is known only while every write has succeeded. */
+interface Stored {
+  readonly entries: Map<string, string>
+  /** The `modRevision` of the presence key. A write whose outcome was unknown cannot apply after a later one. */
+  revision: number
+  isAnnounced: boolean
+}
+
+/** Copies the entries that this agent gossips to the strong store, and keeps its presence key alive. */
+export class CatalogWriter {
+  readonly #node: AgentNode
+  readonly #store: StrongStore
+  readonly #warn: (warning: NodeWarning) => void
+  readonly #presence: string
+  readonly #waiters = new Waiters(TIMERS)
+  readonly #stop = new AbortController()
+  #stored: Stored | undefined
+  #lease: string | undefined
+  #confirmedVersion = 0
+  #isCheckDue = false
+  #problem: unknown = 'no response'
+  /** The entries of this agent's previous run that stay listed for the restart grace period. */
+  #inherited: { readonly keys: Set<string>; readonly until: number } | undefined
+
+  constructor(node: AgentNode, store: StrongStore, warn: (warning: NodeWarning) => void) {
+    this.#node = node
+    this.#store = store
+    this.#warn = warn
+    this.#presence = KEYS.presence + node.name
+  }
+
+  /** Runs until {@link stop}. */
+  async run(): Promise<void> {
+    const hasWork = (): boolean => this.#isCheckDue || this.#version !== this.#confirmedVersion
+    const unsubscribe = this.#node.catalog.view.subscribe(() => this.#waiters.notify())
+    const { signal } = this.#stop
+    while (!signal.aborted) {
+      try {
+        await this.#synchronize()
+        await this.#waiters.wait(hasWork)
+      } catch (error) {
+        if (signal.aborted) break
+        this.#stored = undefined
+        this.#problem = error
+        const message = `cannot copy this agent’s services to the strong store: ${errorMessage(error)}`
+        this.#warn({ code: 'ERR_STRONG_STORE', message })
+        await this.#waiters.wait(() => false, { timeoutMs: RETRY_MS }).catch(() => {})
+      }
+    }
+    unsubscribe()
+  }
+
+  /** Renews the lease, and verifies that the store still has this agent. */
+  check(): void {
+    this.#isCheckDue = true
+    this.#waiters.notify()
+  }
+
+  /** Resolves when the store has all changes so far. @throws {HearsayError} `ERR_UNAVAILABLE` or `ERR_CLOSED` */
+  async confirmed(): Promise<void> {
+    const version = this.#version
+    this.#waiters.notify()
+    if (await this.#waiters.wait(() => this.#confirmedVersion >= version, { timeoutMs: CONFIRM_TIMEOUT_MS })) return
+    const message = `the change is in effect, but consistent reads may not see it yet; the agent keeps trying to copy it to the strong store: ${errorMessage(this.#problem)}`
+    throw new HearsayError('ERR_UNAVAILABLE', message)
+  }
+
+  /** Stops, and removes this agent from the store or, for a restart, keeps it alive for the grace period. */
+  async leave(signal: AbortSignal): Promise<void> {
+    const { graceMs, isAnnounced } = this.#restartPolicy()
+    this.stop()
+    const lease = isAnnounced ? await this.#store.grantLease(Math.max(1000, graceMs), { signal }) : undefined
+    const operations = lease === undefined ? removal(this.#node.name) : [put(this.#presence, '', lease.id)]
+    await this.#store.transact({ operations }, { signal })
+  }
+
+  stop(): void {
+    this.#stop.abort()
+    this.#waiters.close(new HearsayError('ERR_CLOSED', 'the agent stopped before the strong store had the change'))
+  }
+
+  get #version(): number {
+    return ownEntries(this.#node.catalog).version
+  }
+
+  #restartPolicy(): { readonly graceMs: number; readonly isAnnounced: boolean } {
+    const value = ownEntries(this.#node.catalog).entries.get('')?.value
+    const record = value && decodeRecord('', textOf(value))
+    return record?.kind === 'restart' ? record : { graceMs: 0, isAnnounced: false }
+  }
+
+  async #synchronize(): Promise<void> {
+    const options = { signal: this.#stop.signal }
+    if (this.#stored === undefined || this.#isCheckDue) {
+      this.#isCheckDue = false
+      if (this.#lease === undefined || !(await this.#store.renewLease(this.#lease, options)))
+        this.#lease = (await this.#store.grantLease(PRESENCE_TTL_MS, options)).id
+      const [presence] = (await this.#store.read({ key: this.#presence }, options)).entries
+      if (presence?.modRevision !== this.#stored?.revision) this.#stored = undefined
+    }
+    const stored = (this.#stored ??= await this.#readStored())
+    const version = this.#version
+    const changes = this.#changes(stored)
+    while (changes.length > 0 || !stored.isAnnounced) await this.#write(stored, takeBatch(changes))
+    this.#confirmedVersion = version
+    this.#problem = 'no response'
+    this.#waiters.notify()
+  }
+
+  async #readStored(): Promise<Stored> {
+    const prefix = entriesOf(this.#node.name)
+    const operations = [{ type: 'get', key: this.#presence } as const, { type: 'get', prefix } as const]
+    const { results } = await this.#store.transact({ operations }, { signal: this.#stop.signal })
+    const [[presence] = [], found = []] = results
+    const entries = new Map(found.map(({ key, value }) => [key.slice(prefix.length), textOf(value)]))
+    const until = performance.now() + this.#restartPolicy().graceMs
+    this.#inherited ??= { keys: new Set(presence === undefined ? [] : entries.keys()), until }
+    return { entries, revision: presence?.modRevision ?? 0, isAnnounced: false }
+  }
+
+  #changes(stored: Stored): [key: string, text: string | undefined][] {
+    const { entries } = ownEntries(this.#node.catalog)
+    const inherited = this.#inherited?.keys
+    if (performance.now() > (this.#inherited?.until ?? 0)) inherited?.clear()
+    return [...new Set([...entries.keys(), ...stored.entries.keys()])].flatMap((key) => {
+      const entry = entries.get(key)
+      const text = entry?.value && textOf(entry.value)
+      if (entry !== undefined) inherited?.delete(key)
+      return key === '' || text === stored.entries.get(key) || inherited?.has(key) ? [] : [[key, text] as const]
+    })
+  }
+
+  async #write(stored: Stored, changes: readonly [string, string | undefined][]): Promise<void> {
+    const { name } = this.#node
+    const operations = changes.map(
+      ([key, text]): StrongOperation =>
+        text === undefined ? { type: 'delete', key: entriesOf(name) + key } : put(entriesOf(name) + key, text),
+    )
+    operations.push(put(this.#presence, '', this.#lease), put(KEYS.version, ''))
+    if (!stored.isAnnounced) operations.push(put(KEYS.agent + name, 'alive'))
+    const guards = [{ key: this.#presence, modRevision: stored.revision }]
+    const { succeeded, revision } = await this.#store.transact({ guards, operations }, { signal: this.#stop.signal })
+    if (!succeeded) throw new Error('its lease has expired, or another agent has the same name')
+    stored.revision = revision
+    stored.isAnnounced = true
+    for (const [key, text] of changes) {
+      if (text === undefined) stored.entries.delete(key)
+      else stored.entries.set(key, text)
+    }
+  }
+}
+
+/** Removes and returns as many changes as fit in one transaction. */
+function takeBatch<T extends [string, string | undefined]>(changes: T[]): T[] {
+  let bytes = 0
+  const end = changes.findIndex(([key, text = ''], at) => {
+    bytes += Buffer.byteLength(key + text)
+    return at === MAX_BATCH_OPERATIONS || bytes > MAX_BATCH_BYTES
+  })
+  return changes.splice(0, end < 0 ? changes.length : end)
+}

@@ -1,0 +1,50 @@
+import { HearsayError } from 'hearsay'
+import type { StrongOperation, StrongStore } from 'hearsay/plugins'
+import type { LocalService } from '../services/api.ts'
+import type { ExternalCheck, ExternalParts } from '../services/external-nodes.ts'
+import { KEYS, put, textOf } from './catalog-keys.ts'
+
+type Encoded = { node?: ExternalParts['node']; services?: LocalService[]; checks?: ExternalCheck[] }
+
+/** Parses the value of an external node's key. */
+export function decodeParts(text: string): ExternalParts {
+  const { node, services = [], checks = [] } = JSON.parse(text) as Encoded
+  const byId = <T extends { readonly id: string }>(items: T[]): Map<string, T> =>
+    new Map(items.map((item) => [item.id, item]))
+  return { node, services: byId(services), checks: byId(checks) }
+}
+
+/**
+ * Repeats a change of an external node on its copy in the strong store, with compare-and-swap, because agents can change
+ * one node concurrently.
+ *
+ * @throws {HearsayError} `ERR_UNAVAILABLE`; the errors of `edit`.
+ */
+export async function writeExternalNode(
+  store: StrongStore,
+  name: string,
+  edit: (parts: ExternalParts) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const key = KEYS.external + name
+  try {
+    for (let isDone = false; !isDone; ) {
+      const [entry] = (await store.read({ key }, { signal })).entries
+      const parts = decodeParts(entry === undefined ? '{}' : textOf(entry.value))
+      edit(parts)
+      const checks = [...parts.checks.values()].filter(
+        ({ serviceId }) => serviceId === '' || parts.services.has(serviceId),
+      )
+      const text = JSON.stringify({ node: parts.node, services: [...parts.services.values()], checks })
+      if (entry !== undefined && textOf(entry.value) === text) return
+      const write: StrongOperation = parts.node === undefined ? { type: 'delete', key } : put(key, text)
+      const guards = [{ key, modRevision: entry?.modRevision ?? 0 }]
+      isDone = (await store.transact({ guards, operations: [write, put(KEYS.version, '')] }, { signal })).succeeded
+    }
+  } catch (cause) {
+    if (!(cause instanceof HearsayError)) throw cause
+    const problem = signal.aborted ? 'no response' : cause.message
+    const message = `the change is in effect, but consistent reads may not see it; repeat the request, because the strong store did not confirm it: ${problem}`
+    throw new HearsayError('ERR_UNAVAILABLE', message, { cause })
+  }
+}

@@ -1,0 +1,112 @@
+import type { Logger, NodeWarning } from 'hearsay'
+import { WarningRateLimiter } from 'hearsay/internal'
+import { errorMessage } from 'hearsay/internal/base'
+import type { StrongStore } from 'hearsay/plugins'
+import type { ConsulApi } from '../consul/consul-api.ts'
+import { isConsistentRead } from '../consul/query.ts'
+import type { AgentNode } from '../options.ts'
+import type { ServiceFeature } from '../services/service-feature.ts'
+import { KEYS, put, removal, textOf } from './catalog-keys.ts'
+import { CatalogReader } from './catalog-reader.ts'
+import { CatalogWriter } from './catalog-writer.ts'
+import { CONFIRM_TIMEOUT_MS } from './deadline.ts'
+import { writeExternalNode } from './external-writer.ts'
+
+const TICK_MS = 2500
+/** On average, this many agents of a cluster look for failed and departed ones in each tick. */
+const SWEEPERS = 3
+const LEAVE_TIMEOUT_MS = 1000
+
+/** The catalog in the strong store: this agent's writes, its consistent reads, and the removal of other agents. */
+export class StrongCatalog {
+  readonly #node: AgentNode
+  readonly #store: StrongStore
+  readonly #warn: (warning: NodeWarning) => void
+  readonly #writer: CatalogWriter
+  readonly #reader: CatalogReader
+  #timer: NodeJS.Timeout | undefined
+  #isSweeping = false
+
+  constructor(node: AgentNode, store: StrongStore, log: Logger, record: (warning: NodeWarning) => void) {
+    const limiter = new WarningRateLimiter(() => performance.now())
+    this.#node = node
+    this.#store = store
+    this.#warn = (warning) => {
+      if (node.isClosed || !limiter.allows(warning)) return
+      log.warn({ code: warning.code }, warning.message)
+      record(warning)
+    }
+    this.#writer = new CatalogWriter(node, store, this.#warn)
+    this.#reader = new CatalogReader(store, node.catalog.view.datacenter, this.#warn)
+  }
+
+  /** Makes registrations wait for the store, and answers `?consistent` and `/v1/status` from it. */
+  attach(consul: ConsulApi, services: ServiceFeature): void {
+    const { viewOf } = consul.catalog
+    consul.catalog.viewOf = (request, dependency) =>
+      isConsistentRead(request) ? this.#reader.current(request.signal) : viewOf(request, dependency)
+    consul.servers = () =>
+      this.#store.status({ timeoutMs: 2000 }).then(
+        ({ leader = '', peers }) => ({ leader, peers }),
+        () => ({ leader: '', peers: [] }), // scripts wait for a leader by polling
+      )
+    services.writeThrough = {
+      local: () => this.#writer.confirmed(),
+      external: (name, edit) => writeExternalNode(this.#store, name, edit, AbortSignal.timeout(CONFIRM_TIMEOUT_MS)),
+    }
+  }
+
+  /** Call it once the agent's services are registered. */
+  start(): void {
+    void this.#writer.run()
+    this.#timer = setInterval(() => {
+      this.#writer.check()
+      if (Math.random() * this.#node.catalog.view.nodes().length < SWEEPERS) void this.#sweep()
+    }, TICK_MS).unref()
+  }
+
+  /** Withdraws this agent's entries. If that fails, the other agents remove them once its lease has expired. */
+  async leave(): Promise<void> {
+    clearInterval(this.#timer)
+    await this.#writer.leave(AbortSignal.timeout(LEAVE_TIMEOUT_MS)).catch((error: unknown) => {
+      this.#warn({
+        code: 'ERR_STRONG_STORE',
+        message: `cannot tell the strong store of the leave: ${errorMessage(error)}`,
+      })
+    })
+  }
+
+  close(): void {
+    clearInterval(this.#timer)
+    this.#writer.stop()
+    this.#reader.stop()
+  }
+
+  /** Marks the agents whose lease has expired as failed, and removes those that gossip no longer lists either. */
+  async #sweep(): Promise<void> {
+    if (this.#isSweeping) return
+    this.#isSweeping = true
+    try {
+      const operations = [KEYS.agent, KEYS.presence].map((prefix) => ({ type: 'get', prefix }) as const)
+      const [agents = [], presences = []] = (await this.#store.transact({ operations })).results
+      const present = new Set(presences.map(({ key }) => key.slice(KEYS.presence.length)))
+      for (const { key, value, modRevision } of agents) {
+        const name = key.slice(KEYS.agent.length)
+        if (present.has(name)) continue
+        const isGone = this.#node.catalog.isReady && (this.#node.member(name)?.status ?? 'left') === 'left'
+        if (!isGone && textOf(value) === 'failed') continue
+        const guards = [
+          { key: KEYS.presence + name, modRevision: 0 },
+          { key, modRevision },
+        ]
+        await this.#store.transact({
+          guards,
+          operations: isGone ? removal(name) : [put(key, 'failed'), put(KEYS.version, '')],
+        })
+      }
+    } catch {
+      // The writer reports an unavailable store, and a later sweep repeats the work.
+    }
+    this.#isSweeping = false
+  }
+}
