@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { HearsayError, type NodeWarning, type ReplicatedStore } from 'hearsay'
@@ -140,7 +141,7 @@ export class ExternalNodes {
   #inviteSome(count: number): Promise<boolean> {
     const peers = new Set([this.#node.name, ...this.#peers()])
     const others = this.#node.members().filter(({ name, status }) => status === 'alive' && !peers.has(name))
-    const invitations = sampleItems(others, count, Math.random).map(({ name }) => this.#invite(name))
+    const invitations = sampleItems(others, count, () => randomInt(2 ** 32)).map(({ name }) => this.#invite(name))
     return Promise.all(invitations).then((accepted) => accepted.includes(true))
   }
 
