@@ -1,0 +1,121 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { etcdStore } from '../../../packages/hearsay/src/index.ts'
+import type { StrongStore } from '../../../packages/hearsay/src/plugins/index.ts'
+import type { History } from '../../strong-store/history.ts'
+import { Workload } from '../../strong-store/workload.ts'
+import { EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { HearsayAgent } from '../../support/hearsay-agent.ts'
+import { findPeer, missingPeer } from '../../support/peers.ts'
+import { waitUntil } from '../../support/wait-until.ts'
+import type { Check, Report } from '../check.ts'
+
+/** Longer than the singletons' leases and than the deadline of a write. */
+const FREEZE_MS = 6000
+
+/** Keys, locks, the consistent catalog and strict singletons stay correct while etcd changes its leader. */
+export const check: Check = {
+  name: 'etcd',
+  title: 'with three etcd members whose leader is killed, no acknowledged write is lost and no lock is held twice',
+  async run(size, report, signal) {
+    const program = findPeer('etcd')
+    if (program === undefined) return report.skip(missingPeer('etcd'))
+    const faults = size === 'full' ? 20 : 1
+    await using cluster = await EtcdCluster.start(program, 3)
+    const cleanups: (() => Promise<void>)[] = []
+    await using _ = { [Symbol.asyncDispose]: async () => void (await Promise.all(cleanups.map((close) => close()))) }
+    const endpointsOf = (index: number): string[] => [0, 1, 2].map((at) => cluster.endpoints[(index + at) % 3] ?? '')
+    const openStore = (index: number, prefix = 'singletons/'): StrongStore => {
+      const store = etcdStore({ endpoints: endpointsOf(index), prefix })
+      cleanups.push(() => store.close())
+      return store
+    }
+    const startAgent = async (index: number, args: readonly string[] = []): Promise<HearsayAgent> => {
+      const [port = 0, httpPort = 0] = await freePorts(2)
+      const all = ['--insecure-http', '--strong-store', `etcd:${endpointsOf(index).join(',')}`, ...args]
+      const agent = new HearsayAgent({ name: `agent-${index}`, port, httpPort, args: all })
+      cleanups.push(() => agent.kill())
+      return agent.start()
+    }
+    const agents = await Promise.all([0, 1, 2].map((index) => startAgent(index)))
+    for (const agent of agents.slice(1)) await agent.join(agents[0]?.address ?? '')
+    const addresses = agents.map(httpAddressOf)
+
+    await using workload = new Workload('main', addresses, [openStore(0), openStore(1), openStore(2)])
+    const outages: number[] = []
+    for (let fault = 1; fault <= faults && !signal.aborted; fault++) {
+      await progressOf(workload)
+      const leader = await leaderOf(cluster, addresses[fault % 3] ?? '')
+      const isFreeze = fault % 4 === 0
+      report.progress(`${isFreeze ? 'freezing' : 'killing'} the leader (${fault} of ${faults})`)
+      if (isFreeze) {
+        leader.process.signal('SIGSTOP')
+        await sleep(FREEZE_MS)
+        leader.process.signal('SIGCONT')
+        continue
+      }
+      await leader.process.kill()
+      const killedAt = performance.now()
+      await progressOf(workload)
+      const times = [killedAt, ...workload.history.writes.map(({ at }) => at).filter((at) => at > killedAt)]
+      outages.push(Math.max(...times.map((at, index) => at - (times[index - 1] ?? at))))
+      leader.restart()
+      await cluster.ready()
+    }
+    await progressOf(workload)
+    reportHistory(report, await workload.finish())
+    report.figure('leaders killed', outages.length)
+    report.figure('leaders frozen', faults - outages.length)
+    report.figure('longest time without a write after a kill', Math.max(...outages) / 1000, 's')
+
+    report.progress('checking the checker, with an agent and a singleton that use another prefix')
+    const stray = httpAddressOf(await startAgent(3, ['--etcd', 'prefix=stray/']))
+    await using broken = new Workload('broken', [addresses[0] ?? '', stray], [openStore(0), openStore(1, 'stray/')])
+    await checkChecker(report, broken)
+  },
+}
+
+function httpAddressOf({ options }: HearsayAgent): string {
+  return `127.0.0.1:${options.httpPort}`
+}
+
+/** Waits until every kind of client has succeeded several more times. */
+async function progressOf(workload: Workload): Promise<void> {
+  const before = workload.progress
+  const hasProgressed = (): boolean => workload.progress.every((count, at) => count >= (before[at] ?? 0) + 4)
+  await waitUntil('all clients make progress', hasProgressed, { seen: () => [before, workload.progress] })
+}
+
+/** Asks an agent, so that `/v1/status/leader` is checked too. */
+async function leaderOf(cluster: EtcdCluster, agent: string): Promise<EtcdMember> {
+  let leader: EtcdMember | undefined
+  await waitUntil('an agent names the leader', async () => {
+    const name: unknown = await (await fetch(`http://${agent}/v1/status/leader`)).json()
+    leader = cluster.members.find(({ peer }) => peer === name)
+    return leader !== undefined
+  })
+  return leader as EtcdMember
+}
+
+function reportHistory(report: Report, history: History): void {
+  report.figure('acknowledged writes', history.writes.length)
+  report.figure('acknowledged increments', history.increments.length)
+  report.figure('acknowledged registrations', history.registrations)
+  report.figure('lock acquisitions', history.locks.length)
+  report.figure('singleton runs', history.runs.length)
+  report.figure('failed requests', history.failedRequests)
+  for (const [name, found] of Object.entries(history.violations())) {
+    report.figure(name, found.length)
+    report.expect(found.length === 0, `${name}: ${found.slice(0, 5).join(', ')}`)
+  }
+}
+
+/** Two stores that are mistaken for one must violate every guarantee. */
+async function checkChecker(report: Report, workload: Workload): Promise<void> {
+  const missed = (): string[] =>
+    Object.entries(workload.history.violations()).flatMap(([name, found]) => (found.length === 0 ? [name] : []))
+  await progressOf(workload)
+  await waitUntil('the checker finds violations', () => missed().length === 0, { timeoutMs: 30_000, seen: missed })
+  await workload.finish()
+  report.expect(missed().length === 0, `with two stores, the checker did not find: ${missed().join(', ')}`)
+}
