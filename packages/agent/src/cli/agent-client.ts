@@ -88,11 +88,12 @@ export interface TagChanges {
   readonly delete: readonly string[]
 }
 
-type Query = Readonly<Record<string, string | readonly string[] | undefined>>
+/** Query parameters. An array repeats a parameter, and undefined leaves it out. */
+export type Query = Readonly<Record<string, string | readonly string[] | undefined>>
 
 /** The parts of a request to a Consul-compatible route. */
 export interface ConsulRequestOptions extends RequestOptions {
-  /** Undefined parameters are left out. A flag such as `recurse` is the empty string. */
+  /** A flag such as `recurse` is the empty string. */
   readonly query?: Query
   /** Error statuses to return instead of throwing, such as 404 for a missing key. */
   readonly accept?: readonly number[]

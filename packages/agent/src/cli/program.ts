@@ -26,6 +26,12 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
     tags: async () => (await import('./commands/tags.ts')).tagsCommand(),
     keys: async () => (await import('./commands/keys.ts')).keysCommand(),
   },
+  'Discover services:': {
+    services: async () => (await import('./commands/services.ts')).servicesCommand(),
+    service: async () => (await import('./commands/service.ts')).serviceCommand(),
+    checks: async () => (await import('./commands/checks.ts')).checksCommand(),
+    watch: async () => (await import('./commands/watch.ts')).watchCommand(),
+  },
   'Send and receive messages:': {
     publish: async () => (await import('./commands/publish.ts')).publishCommand(),
     subscribe: async () => (await import('./commands/subscribe.ts')).subscribeCommand(),

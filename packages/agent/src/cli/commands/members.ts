@@ -1,12 +1,11 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Command, Option } from 'commander'
 import type { Member } from 'hearsay'
 import type { MembersResponse } from '../../index.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
-import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
 import { colorStatus, describeTags } from '../output/describe.ts'
-import { Output } from '../output/output.ts'
+import type { Output } from '../output/output.ts'
+import { printOrWatch } from '../print-or-watch.ts'
 import { collect, tagPairs } from '../repeatable-options.ts'
 
 interface MembersOptions extends ClientOptions {
@@ -17,7 +16,6 @@ interface MembersOptions extends ClientOptions {
 }
 
 const STATUSES = ['alive', 'suspect', 'leaving', 'left', 'failed']
-const WATCH_INTERVAL_MS = 1000
 
 /** `hearsay members`. */
 export function membersCommand(): Command {
@@ -38,15 +36,7 @@ export function membersCommand(): Command {
 async function run(options: MembersOptions): Promise<void> {
   const { client, output } = createContext(options)
   const matches = createFilter(options)
-  if (options.watch !== true) return print(output, await client.members(), options, matches)
-  if (output.mode === 'tsv') throw new CliError(EXIT.usage, '--watch requires a terminal; use --json in scripts')
-  const { default: logUpdate } = await import('log-update')
-  for (;;) {
-    const response = await client.members()
-    if (output.mode === 'json') print(output, response, options, matches)
-    else print(new Output('human', (text) => logUpdate(text.trimEnd())), response, options, matches)
-    await sleep(WATCH_INTERVAL_MS)
-  }
+  await printOrWatch(output, options, async (out) => print(out, await client.members(), options, matches))
 }
 
 function print(

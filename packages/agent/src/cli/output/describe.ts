@@ -1,6 +1,7 @@
 import pc from 'picocolors'
 import type { Member, MemberStatus } from 'hearsay'
 import { escapeForTerminal } from 'hearsay/internal/base'
+import type { HealthStatus } from 'hearsay/plugins'
 import type { AggregateInfo, EventLine, TopicGapLine } from '../../index.ts'
 import { describePartition } from './describe-partition.ts'
 
@@ -18,12 +19,21 @@ export function describeAggregate({ nodes, contributors, mean, min, max }: Aggre
   return `${middle}, from ${from} to ${to} on ${contributors.value.toFixed(0)} of ${nodes.value.toFixed(0)} nodes`
 }
 
-/** Colors a member status. */
-export function colorStatus(status: string): string {
-  return (COLORS[status as MemberStatus] ?? pc.white)(status)
+/** Returns text on one line of at most 100 characters. */
+export function shorten(text: string): string {
+  const line = text.trim().replace(/\s+/g, ' ')
+  return line.length > 100 ? `${line.slice(0, 99)}…` : line
 }
 
-const COLORS: Readonly<Record<MemberStatus, (text: string) => string>> = {
+/** Colors a member status or a health status, or other text in its color. */
+export function colorStatus(status: string, text: string = status): string {
+  return (COLORS[status as MemberStatus] ?? pc.white)(text)
+}
+
+const COLORS: Readonly<Record<MemberStatus | HealthStatus, (text: string) => string>> = {
+  passing: pc.green,
+  warning: pc.yellow,
+  critical: pc.red,
   alive: pc.green,
   suspect: pc.yellow,
   leaving: pc.cyan,

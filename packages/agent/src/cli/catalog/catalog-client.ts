@@ -1,0 +1,72 @@
+import type { HealthStatus } from 'hearsay/plugins'
+import type { AgentClient, ConsulRequestOptions } from '../agent-client.ts'
+
+/** A health check, as the CLI prints it. */
+export interface CheckLine {
+  readonly node: string
+  readonly id: string
+  readonly name: string
+  /** Null for a check of the node. */
+  readonly service: string | null
+  readonly status: HealthStatus
+  readonly output: string
+}
+
+/** A service instance, as the CLI prints it. Its status is the worst of its own checks and its node's. */
+export interface InstanceLine {
+  readonly node: string
+  readonly id: string
+  readonly address: string
+  readonly port: number
+  readonly status: HealthStatus
+  readonly tags: readonly string[]
+  readonly meta: Readonly<Record<string, string>>
+  readonly checks: readonly CheckLine[]
+}
+
+type ConsulCheck = Record<'Node' | 'CheckID' | 'Name' | 'ServiceName' | 'Output' | 'Notes', string> & {
+  Status: HealthStatus
+}
+
+interface ConsulInstance {
+  Node: { Node: string; Address: string }
+  Service: { ID: string; Address: string; Port: number; Tags: string[] | null; Meta: Record<string, string> | null }
+  Checks: ConsulCheck[]
+}
+
+/** From best to worst. */
+export const HEALTH_STATUSES: readonly HealthStatus[] = ['passing', 'warning', 'critical']
+
+/** Returns the path of a service's instances and their health. */
+export function healthPath(service: string): string {
+  return `/v1/health/service/${encodeURIComponent(service)}`
+}
+
+/** Fetches the instances of a service. */
+export async function fetchInstances(
+  client: AgentClient,
+  service: string,
+  options: ConsulRequestOptions,
+): Promise<InstanceLine[]> {
+  const reply = await client.consul(healthPath(service), options)
+  return reply.json<ConsulInstance[]>().map(({ Node, Service, Checks }) => ({
+    node: Node.Node,
+    id: Service.ID,
+    address: Service.Address || Node.Address,
+    port: Service.Port,
+    status: HEALTH_STATUSES.findLast((status) => Checks.some(({ Status }) => Status === status)) ?? 'passing',
+    tags: Service.Tags ?? [],
+    meta: Service.Meta ?? {},
+    checks: Checks.map(toCheckLine),
+  }))
+}
+
+/** Fetches the checks with a status, or with `any`. */
+export async function fetchChecks(client: AgentClient, status: string, dc: string | undefined): Promise<CheckLine[]> {
+  return (await client.consul(`/v1/health/state/${status}`, { query: { dc } })).json<ConsulCheck[]>().map(toCheckLine)
+}
+
+/** The reason for maintenance is in the notes. */
+function toCheckLine({ Node, CheckID, Name, ServiceName, Status, Output, Notes }: ConsulCheck): CheckLine {
+  return { node: Node, id: CheckID, name: Name, service: ServiceName || null, status: Status, output: Output || Notes }
+}

@@ -1,0 +1,37 @@
+import type { ConsulReply } from '../consul-reply.ts'
+
+/** Turns each reply of a watch into the JSON text for its command, or undefined if nothing has changed. */
+export type ChangeFilter = (reply: ConsulReply) => string | undefined
+
+/** Twice the number of events that an agent retains. */
+const MAX_SEEN_EVENTS = 512
+
+/**
+ * Passes on results that differ from the previous one. Indexes do not count, because they change when the agent
+ * restarts, and neither does the output of checks, which can change with every run.
+ *
+ * @param toJson - Works on text, which keeps the 64-bit flags of a key intact.
+ */
+export function changedResults(toJson: (text: string) => string = (text) => text): ChangeFilter {
+  let last: string | undefined
+  return ({ isOk, body }) => {
+    const [json, previous] = [toJson(isOk ? body.toString().trim() : '[]'), last]
+    last = JSON.stringify(JSON.parse(json), withoutNoise)
+    return last === previous ? undefined : json
+  }
+}
+
+function withoutNoise(this: object, field: string, value: unknown): unknown {
+  const isIndex = (field === 'CreateIndex' || field === 'ModifyIndex') && typeof value === 'number'
+  return isIndex || (field === 'Output' && 'CheckID' in this) ? undefined : value
+}
+
+/** Passes on the events that it has not passed on before. */
+export function newEvents(): ChangeFilter {
+  let seen: readonly string[] = []
+  return (reply) => {
+    const events = reply.json<{ ID: string }[]>().filter(({ ID }) => !seen.includes(ID))
+    seen = [...seen, ...events.map(({ ID }) => ID)].slice(-MAX_SEEN_EVENTS)
+    return events.length === 0 ? undefined : JSON.stringify(events)
+  }
+}

@@ -1,0 +1,40 @@
+import { Command, Option } from 'commander'
+import { fetchChecks, HEALTH_STATUSES } from '../catalog/catalog-client.ts'
+import { addCatalogOptions, type CatalogOptions } from '../catalog/catalog-options.ts'
+import { createContext } from '../command-context.ts'
+import { examples } from '../help.ts'
+import { colorStatus, shorten } from '../output/describe.ts'
+import { printOrWatch } from '../print-or-watch.ts'
+
+interface ChecksOptions extends CatalogOptions {
+  readonly status?: string
+  readonly service?: string
+  readonly node?: string
+}
+
+const HEADER = ['NODE', 'SERVICE', 'CHECK', 'STATUS', 'OUTPUT']
+
+/** `hearsay checks`. */
+export function checksCommand(): Command {
+  const command = new Command('checks')
+    .description('list the health checks of all nodes and services')
+    .addOption(new Option('--status <STATUS>', 'show only checks with this status').choices(HEALTH_STATUSES))
+    .option('--service <NAME>', 'show only the checks of this service')
+    .option('--node <NODE>', 'show only the checks on this node')
+  return examples(addCatalogOptions(command).action(run), [
+    'hearsay checks --status critical',
+    'hearsay checks --service web --watch',
+  ])
+}
+
+function run(options: ChecksOptions): Promise<void> {
+  const { client, output } = createContext(options)
+  return printOrWatch(output, options, async (out) => {
+    const checks = (await fetchChecks(client, options.status ?? 'any', options.dc)).filter(
+      ({ node, service }) => (options.node ?? node) === node && (options.service ?? service) === service,
+    )
+    if (out.mode === 'json') return out.json({ schema: 1, checks })
+    const rows = checks.map((check) => [check.node, check.service ?? '', check.id, check.status, shorten(check.output)])
+    out.rows(HEADER, rows, (column, text) => (HEADER[column] === 'STATUS' ? colorStatus(text) : text))
+  })
+}
