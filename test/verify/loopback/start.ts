@@ -25,13 +25,15 @@ export const check: Check = {
 /** Runs `hearsay up` and stops it when the cluster has converged again after the kill, however long that takes. */
 async function runDrill(signal: AbortSignal): Promise<ProgramResult> {
   const printed = { stdout: '', stderr: '' }
-  let isKilled = false
+  let [isKilled, isConverged, instances] = [false, false, 0]
   const stop = (): void => up.signal('SIGTERM')
   const up = new TestProcess(process.execPath, [HEARSAY, 'up', '--json'], {}, (text) => {
     const line = text.startsWith('{') ? (JSON.parse(text) as UpLine) : undefined
     printed[line === undefined ? 'stderr' : 'stdout'] += `${text}\n`
     isKilled ||= line?.type === 'agent-killed'
-    if (isKilled && line?.type === 'all-alive') stop()
+    isConverged ||= isKilled && line?.type === 'all-alive'
+    if (line?.type === 'service' && line.name === 'web') instances = line.passing.length
+    if (isConverged && instances === AGENTS) stop()
   })
   signal.addEventListener('abort', stop)
   await up.closed
@@ -72,7 +74,7 @@ async function checkRun(report: Report, end: ProgramResult, marker: string): Pro
   report.expect(left.length === 0, `still running: ${left.join('; ')}`)
 }
 
-/** Checks that the five stages of the demo appear in order. */
+/** Checks that the stages of the demo appear in order. */
 function checkStages(report: Report, lines: readonly UpLine[]): void {
   const started = new Set(lines.flatMap((line) => (line.type === 'agent-started' ? [line.name] : [])))
   report.expect(started.size === AGENTS, `${started.size} agents started`)
@@ -81,7 +83,10 @@ function checkStages(report: Report, lines: readonly UpLine[]): void {
   const failed = lines.findIndex((line, i) => i > killed && line.type === 'failed-everywhere')
   const restarted = lines.findIndex((line, i) => i > failed && line.type === 'agent-started')
   const again = lines.findIndex((line, i) => i > restarted && line.type === 'all-alive' && line.members === AGENTS)
-  const stages = { converged, killed, failed, restarted, again }
+  const webHas = (count: number, after: number): number =>
+    lines.findIndex((line, i) => i > after && line.type === 'service' && line.name === 'web' && line.passing.length === count)
+  const instanceRemoved = webHas(AGENTS - 1, killed)
+  const stages = { converged, killed, failed, restarted, again, instanceRemoved, instanceBack: webHas(AGENTS, instanceRemoved) }
   for (const [stage, index] of Object.entries(stages)) report.expect(index >= 0, `the stage "${stage}" is missing`)
   const victims = new Set([killed, failed, restarted].map((index) => agentName(lines[index])))
   report.expect(victims.size === 1, `different agents were killed, detected and restarted: ${[...victims].join(', ')}`)

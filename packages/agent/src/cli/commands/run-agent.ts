@@ -29,7 +29,7 @@ export async function runAgent(file: string | undefined, collected: CollectedFla
     { member: node.name, address: node.address, http: agent.httpAddress ?? 'off', rpc: agent.rpcAddress ?? 'off' },
     'agent started',
   )
-  process.send?.({ address: node.address, http: agent.httpAddress ?? '' })
+  process.send?.({ address: node.address, http: agent.httpAddress ?? '', dns: agent.dnsAddress ?? '' })
   stopWithParent(agent)
   reloadOnSignal(agent, logger)
   notifySystemd(logger, 'READY=1', `STATUS=${node.name} on ${node.address}`)

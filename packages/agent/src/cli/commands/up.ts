@@ -8,6 +8,7 @@ import { examples } from '../help.ts'
 import { countUpTo, durationHelp, timerMs, timerSeconds } from '../numbers.ts'
 import { timeOfDay } from '../output/describe.ts'
 import { terminalSize } from '../output/terminal-size.ts'
+import { DemoServices } from '../up/demo-services.ts'
 import { renderView } from '../up/live-view.ts'
 import { LocalCluster } from '../up/local-cluster.ts'
 import { RecentEvents } from '../up/recent-events.ts'
@@ -35,7 +36,7 @@ const DRILL_MS = 15_000
 /** `hearsay up`. */
 export function upCommand(): Command {
   const command = new Command('up')
-    .description('run a local cluster of agent processes with a live view')
+    .description('run a local cluster of agents and demo services, with a live view')
     .option('--nodes <N>', 'number of agents', countUpTo(MAX_NODES), 5)
     .option('--seconds <DURATION>', durationHelp('exit after this time'), timerSeconds)
     .addOption(new Option('--profile <NAME>', 'timing profile').choices(PROFILE_NAMES).default('lan'))
@@ -54,9 +55,11 @@ async function run(options: UpOptions): Promise<void> {
   const isLive = options.json !== true && process.stdout.isTTY && process.stdin.isTTY
   const key = options.encrypt === true ? randomBytes(32).toString('base64') : undefined
   const cluster = new LocalCluster({ nodes: options.nodes, args: ['--profile', options.profile], key })
+  const services = new DemoServices(cluster, quit.signal)
   try {
-    await (isLive ? runLive(cluster, quit) : runUnattended(cluster, options, quit))
+    await (isLive ? runLive(cluster, services, quit) : runUnattended(cluster, options, quit))
   } finally {
+    stop()
     clearTimeout(timeout)
     await cluster[Symbol.asyncDispose]()
     stopListening()
@@ -64,16 +67,17 @@ async function run(options: UpOptions): Promise<void> {
 }
 
 /** Shows the interactive view and handles key presses. */
-async function runLive(cluster: LocalCluster, quit: AbortController): Promise<void> {
+async function runLive(cluster: LocalCluster, services: DemoServices, quit: AbortController): Promise<void> {
   const { createScreen } = await import('../output/screen.ts')
   const screen = createScreen(process.stdout)
   const recent = new RecentEvents()
-  const controls = new KeyboardControls(cluster, () => quit.abort())
+  const controls = new KeyboardControls(cluster, services, () => quit.abort())
   const startedAt = performance.now()
   const draw = (): void => {
     const { rows: height, columns: width } = terminalSize(process.stdout)
     const elapsedMs = performance.now() - startedAt
-    screen(renderView({ members: cluster.state(), selected: controls.selected, recent, elapsedMs, height, width }))
+    const state = { members: cluster.state(), services: services.view, selected: controls.selected }
+    screen(renderView({ ...state, recent, elapsedMs, height, width }))
   }
   cluster.on('line', (line) => recent.add(line))
   const stopKeys = readKeys((key) => {

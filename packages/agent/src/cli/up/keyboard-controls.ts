@@ -1,4 +1,5 @@
 import { emitKeypressEvents } from 'node:readline'
+import type { DemoServices } from './demo-services.ts'
 import type { LocalAgent } from './local-agent.ts'
 import type { LocalCluster } from './local-cluster.ts'
 
@@ -12,11 +13,13 @@ export interface Key {
 /** Maps key presses to actions on a local cluster. */
 export class KeyboardControls {
   readonly #cluster: LocalCluster
+  readonly #services: DemoServices
   readonly #quit: () => void
   #selected = 0
 
-  constructor(cluster: LocalCluster, quit: () => void) {
+  constructor(cluster: LocalCluster, services: DemoServices, quit: () => void) {
     this.#cluster = cluster
+    this.#services = services
     this.#quit = quit
   }
 
@@ -40,6 +43,7 @@ export class KeyboardControls {
     else if (name === 'p') this.#cluster.pause(agent)
     else if (name === 'c') this.#cluster.resume(agent)
     else if (name === 'r') await this.#cluster.restart(agent)
+    else if (name === 'f') this.#services.toggleFailure(agent)
     else if (name === 'e') await this.#cluster.sendEvent(agent)
   }
 }

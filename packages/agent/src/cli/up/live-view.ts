@@ -2,6 +2,7 @@ import pc from 'picocolors'
 import { escapeForTerminal } from 'hearsay/internal/base'
 import { colorStatus, describeTags, timeOfDay } from '../output/describe.ts'
 import { table } from '../output/table.ts'
+import type { ServicesView } from './demo-services.ts'
 import type { RecentEvents } from './recent-events.ts'
 import type { MemberLine } from './up-line.ts'
 
@@ -10,6 +11,7 @@ export interface ViewModel {
   readonly members: readonly MemberLine[]
   /** The index of the selected member. */
   readonly selected: number
+  readonly services?: ServicesView | undefined
   readonly recent: RecentEvents
   readonly elapsedMs: number
   /** The terminal's size, in characters. */
@@ -18,19 +20,21 @@ export interface ViewModel {
 }
 
 const ESCAPE = String.fromCharCode(27)
-const KEY_HELP = '↑↓ or 1–9 select · k kill · p pause · c continue · r restart · e send an event · q quit'
+const KEY_HELP = '↑↓ select · k kill · p pause · c continue · r restart · f fail web · e event · q quit'
 /** The number of screen lines that are neither member rows nor events. */
 const FRAME_LINES = 9
 
 /** Renders the whole screen. The result depends only on the model. */
 export function renderView(model: ViewModel): string {
   const { members, recent, height } = model
-  const maxEvents = Math.max(3, height - FRAME_LINES - members.length)
+  const services = serviceLines(model.services)
+  const maxEvents = Math.max(3, height - FRAME_LINES - members.length - services.length)
   const lines = [
     header(model),
     '',
     memberTable(model),
     '',
+    ...services,
     pc.bold('Last user event'),
     `  ${arrivals(recent)}`,
     pc.bold('Recent events'),
@@ -61,6 +65,21 @@ function memberTable({ members, selected }: ViewModel): string {
     member.address,
   ])
   return table(titles, rows)
+}
+
+/** Lists the instances that DNS answers with, and then the others. */
+function serviceLines(view: ServicesView | undefined): string[] {
+  if (view === undefined) return []
+  const { name: agent, http, dns } = view.by
+  return [
+    pc.bold(`Healthy service instances, as ${agent} sees them`),
+    ...view.services.map(({ name, passing, critical }) => {
+      const others = critical.length === 0 ? '' : pc.red(escapeForTerminal(`  critical: ${critical.join(' ')}`))
+      return `  ${name.padEnd(6)}${passing.length}  ${pc.green(escapeForTerminal(passing.join(' ')))}${others}`
+    }),
+    `  ${pc.dim('try')} dig @${dns.replace(':', ' -p ')} +short web.service.consul SRV`,
+    `  ${pc.dim(' or')} curl '${http}/v1/health/service/web?passing&pretty'`,
+  ]
 }
 
 const PROCESS_COLORS = { running: pc.green, starting: pc.cyan, paused: pc.yellow, down: pc.red } as const

@@ -55,6 +55,11 @@ export class LocalAgent {
     return this.#addresses?.http ?? ''
   }
 
+  /** The `host:port` of the DNS server. */
+  get dns(): string {
+    return this.#addresses?.dns ?? ''
+  }
+
   /** Packets sent and received per second, over the last sampling period. */
   get rates(): { readonly sent: number; readonly received: number } {
     return this.#rates
@@ -66,20 +71,10 @@ export class LocalAgent {
    */
   async start(seeds: readonly string[]): Promise<void> {
     this.#state = 'starting'
-    const { address = ANY_PORT, http = ANY_PORT } = this.#addresses ?? {}
+    const { address = ANY_PORT, http = ANY_PORT, dns = ANY_PORT } = this.#addresses ?? {}
     const joins = seeds.flatMap((seed) => ['--join', seed])
-    const args = [
-      '--name',
-      this.name,
-      '--bind',
-      address,
-      '--http',
-      http,
-      '--log-level',
-      'warn',
-      ...this.#args,
-      ...joins,
-    ]
+    const addresses = ['--bind', address, '--http', http, '--dns', dns]
+    const args = ['--name', this.name, ...addresses, '--log-level', 'warn', ...this.#args, ...joins]
     const process = spawnAgent(args, this.#key)
     this.#process = process
     void process.exited.then(() => this.#onExit(process))

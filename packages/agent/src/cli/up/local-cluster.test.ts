@@ -22,7 +22,7 @@ class FakeProcess implements AgentProcess {
   constructor(args: readonly string[], pid: number) {
     this.args = args
     this.started = new Promise((resolve) => {
-      this.listen = () => resolve({ address: `127.0.0.1:${7000 + pid}`, http: '127.0.0.1:1' })
+      this.listen = () => resolve({ address: `127.0.0.1:${7000 + pid}`, http: '127.0.0.1:1', dns: '127.0.0.1:2' })
     })
     this.exited = new Promise((resolve) => {
       this.end = resolve

@@ -62,19 +62,19 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
   /** Kills an agent, to simulate a crash. */
   async kill(agent: LocalAgent): Promise<void> {
     if (agent.state === 'down') return
-    this.#emitLine({ type: 'agent-killed', name: agent.name })
+    this.emitLine({ type: 'agent-killed', name: agent.name })
     await agent.kill()
   }
 
   pause(agent: LocalAgent): void {
     agent.pause()
-    if (agent.state === 'paused') this.#emitLine({ type: 'agent-paused', name: agent.name })
+    if (agent.state === 'paused') this.emitLine({ type: 'agent-paused', name: agent.name })
   }
 
   resume(agent: LocalAgent): void {
     const isPaused = agent.state === 'paused'
     agent.resume()
-    if (isPaused) this.#emitLine({ type: 'agent-resumed', name: agent.name })
+    if (isPaused) this.emitLine({ type: 'agent-resumed', name: agent.name })
   }
 
   /** Kills an agent if it is running, and starts it again at the same address. */
@@ -92,13 +92,13 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
     if (agent.state !== 'running') return
     const id = `up-${++this.#eventCount}`
     this.#lastEvent = { id, at: Date.now() }
-    this.#emitLine({ type: 'event-sent', id, by: agent.name })
+    this.emitLine({ type: 'event-sent', id, by: agent.name })
     await agent.sendEvent(id, 'hello').catch((error: unknown) => this.reportProblem(`event ${id} was not sent`, error))
   }
 
   /** Emits a `problem` line. */
   reportProblem(context: string, error: unknown): void {
-    this.#emitLine({
+    this.emitLine({
       type: 'problem',
       message: `${context}: ${errorMessage(error)}`,
     })
@@ -111,7 +111,7 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
 
   /** Emits a `state` line with the state of every member. */
   emitState(): void {
-    this.#emitLine({ type: 'state', members: this.state() })
+    this.emitLine({ type: 'state', members: this.state() })
   }
 
   /** Returns the state of every member, with its status according to the majority of the others. */
@@ -135,7 +135,7 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort()
     await Promise.all(this.agents.map((agent) => agent.kill()))
-    this.#emitLine({ type: 'ended', afterMs: Math.round(performance.now() - this.#startedAt) })
+    this.emitLine({ type: 'ended', afterMs: Math.round(performance.now() - this.#startedAt) })
   }
 
   /** Starts nothing after disposal has begun, because the process would never be killed. */
@@ -143,8 +143,8 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
     if (this.#stop.signal.aborted) return
     this.#killedAt.delete(agent.name) // from now on, reports refer to the new instance
     await agent.start(seeds)
-    const { name, pid = 0, address, http } = agent
-    this.#emitLine({ type: 'agent-started', name, pid, address, http })
+    const { name, pid = 0, address, http, dns } = agent
+    this.emitLine({ type: 'agent-started', name, pid, address, http, dns })
   }
 
   /** Polls all agents until disposal, and emits convergence and failure detection. */
@@ -164,7 +164,7 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
     if (!isConverged) this.#divergedAt = performance.now()
     else {
       const afterMs = Math.round(performance.now() - this.#divergedAt)
-      this.#emitLine({ type: 'all-alive', members: this.agents.length, afterMs })
+      this.emitLine({ type: 'all-alive', members: this.agents.length, afterMs })
     }
   }
 
@@ -175,7 +175,7 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
       if (by.length < survivors.length || by.length === 0) continue
       this.#killedAt.delete(name)
       const afterMs = Math.round(performance.now() - at)
-      this.#emitLine({ type: 'failed-everywhere', name, by: by.map((agent) => agent.name), afterMs })
+      this.emitLine({ type: 'failed-everywhere', name, by: by.map((agent) => agent.name), afterMs })
     }
   }
 
@@ -183,19 +183,20 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
     if (event.type === 'event') {
       if (event.event.name !== this.#lastEvent?.id) return
       const afterMs = Math.max(0, Math.round(event.at - this.#lastEvent.at))
-      this.#emitLine({ type: 'event-arrived', id: this.#lastEvent.id, by: agent.name, afterMs })
+      this.emitLine({ type: 'event-arrived', id: this.#lastEvent.id, by: agent.name, afterMs })
     } else if ('member' in event) {
-      this.#emitLine({ type: 'member-event', by: agent.name, event: event.type, member: event.member.name })
+      this.emitLine({ type: 'member-event', by: agent.name, event: event.type, member: event.member.name })
     }
   }
 
   #onExit(agent: LocalAgent): void {
     if (this.#stop.signal.aborted) return
     this.#killedAt.set(agent.name, performance.now())
-    this.#emitLine({ type: 'agent-exited', name: agent.name })
+    this.emitLine({ type: 'agent-exited', name: agent.name })
   }
 
-  #emitLine(event: UpEvent): void {
+  /** Adds the common fields to an event, and emits it. */
+  emitLine(event: UpEvent): void {
     this.emit('line', { schema: 1, at: Date.now(), ...event })
   }
 }

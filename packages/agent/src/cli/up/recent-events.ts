@@ -34,7 +34,7 @@ export class RecentEvents {
   }
 
   add(line: UpLine): void {
-    if (line.type === 'state') return
+    if (line.type === 'state' || line.type === 'service') return
     if (line.type === 'event-sent') this.#lastEvent = { id: line.id, by: line.by, arrivals: new Map() }
     if (line.type === 'event-arrived') this.#lastEvent?.arrivals.set(line.by, line.afterMs)
     else if (line.type === 'member-event') this.#addReport(line.at, line.event, line.member, line.by)

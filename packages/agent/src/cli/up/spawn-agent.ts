@@ -7,6 +7,7 @@ const MAIN = fileURLToPath(new URL('./main.js', import.meta.url))
 export interface AgentAddresses {
   readonly address: string
   readonly http: string
+  readonly dns: string
 }
 
 /** A spawned agent. */

@@ -19,6 +19,13 @@ export interface MemberLine {
   readonly packetsReceivedPerSecond: number
 }
 
+/** A demo service, and the nodes of its instances by health. */
+export interface ServiceLine {
+  readonly name: string
+  readonly passing: readonly string[]
+  readonly critical: readonly string[]
+}
+
 /** An event in a local cluster, printed as one line of JSON or text. */
 export type UpLine = { readonly schema: 1; readonly at: number } & (
   | {
@@ -27,6 +34,7 @@ export type UpLine = { readonly schema: 1; readonly at: number } & (
       readonly pid: number
       readonly address: string
       readonly http: string
+      readonly dns: string
     }
   | { readonly type: 'agent-exited'; readonly name: string }
   | { readonly type: 'agent-killed' | 'agent-paused' | 'agent-resumed'; readonly name: string }
@@ -43,6 +51,8 @@ export type UpLine = { readonly schema: 1; readonly at: number } & (
     }
   | { readonly type: 'event-sent'; readonly id: string; readonly by: string }
   | { readonly type: 'event-arrived'; readonly id: string; readonly by: string; readonly afterMs: number }
+  /** The instances of a service or their health have changed, according to one agent. */
+  | ({ readonly type: 'service'; readonly by: string } & ServiceLine)
   | { readonly type: 'state'; readonly members: readonly MemberLine[] }
   | { readonly type: 'problem'; readonly message: string }
   | { readonly type: 'ended'; readonly afterMs: number }
@@ -55,7 +65,7 @@ export type UpEvent = UpLine extends infer L ? (L extends UpLine ? Omit<L, 'sche
 export function describeLine(line: UpLine): string {
   switch (line.type) {
     case 'agent-started':
-      return `${line.name} started (pid ${line.pid}, gossip ${line.address}, http ${line.http})`
+      return `${line.name} started (pid ${line.pid}, gossip ${line.address}, http ${line.http}, dns ${line.dns})`
     case 'agent-exited':
       return `${line.name} exited`
     case 'agent-killed':
@@ -72,6 +82,8 @@ export function describeLine(line: UpLine): string {
       return `${line.by} sent event ${line.id}`
     case 'event-arrived':
       return `${line.by} received event ${line.id} after ${line.afterMs} ms`
+    case 'service':
+      return `${line.name} is healthy on ${line.passing.join(', ') || 'no node'}${line.critical.length === 0 ? '' : `, and critical on ${line.critical.join(', ')}`}`
     case 'state':
       return line.members.map(({ name, status }) => `${name} ${status}`).join(', ')
     case 'problem':

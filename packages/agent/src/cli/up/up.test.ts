@@ -106,6 +106,14 @@ describe('the live view', () => {
     expect(text).toMatch(/^▸ +n2 +failed 4\/4 +down +– +– /m)
   })
 
+  it('shows the healthy instances of each service, and how to query them', () => {
+    const by = { name: 'n1', http: '127.0.0.1:8001', dns: '127.0.0.1:5301' }
+    const services = { by, services: [{ name: 'web', passing: ['n1', 'n3'], critical: ['n2'] }] }
+    const text = screen({ services }).join('\n')
+    expect(text).toMatch(/^ +web +2 +n1 n3 +critical: n2$/m)
+    expect(text).toContain('dig @127.0.0.1 -p 5301 +short web.service.consul SRV')
+  })
+
   it('shows when the last event reached each agent', () => {
     const recent = new RecentEvents()
     recent.add(line({ type: 'event-sent', id: 'up-1', by: 'n1' }))
