@@ -84,9 +84,19 @@ function checkStages(report: Report, lines: readonly UpLine[]): void {
   const restarted = lines.findIndex((line, i) => i > failed && line.type === 'agent-started')
   const again = lines.findIndex((line, i) => i > restarted && line.type === 'all-alive' && line.members === AGENTS)
   const webHas = (count: number, after: number): number =>
-    lines.findIndex((line, i) => i > after && line.type === 'service' && line.name === 'web' && line.passing.length === count)
+    lines.findIndex(
+      (line, i) => i > after && line.type === 'service' && line.name === 'web' && line.passing.length === count,
+    )
   const instanceRemoved = webHas(AGENTS - 1, killed)
-  const stages = { converged, killed, failed, restarted, again, instanceRemoved, instanceBack: webHas(AGENTS, instanceRemoved) }
+  const stages = {
+    converged,
+    killed,
+    failed,
+    restarted,
+    again,
+    instanceRemoved,
+    instanceBack: webHas(AGENTS, instanceRemoved),
+  }
   for (const [stage, index] of Object.entries(stages)) report.expect(index >= 0, `the stage "${stage}" is missing`)
   const victims = new Set([killed, failed, restarted].map((index) => agentName(lines[index])))
   report.expect(victims.size === 1, `different agents were killed, detected and restarted: ${[...victims].join(', ')}`)

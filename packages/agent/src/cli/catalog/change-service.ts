@@ -37,7 +37,11 @@ export function registerCommand(): Command {
     .option('--check-http <URL>', 'add a check that passes on a 2xx response')
     .option('--check-tcp <HOST:PORT>', 'add a check that passes if a connection is accepted')
     .option('--check-ttl <DURATION>', durationHelp('add a check that fails unless updated this often'), timerSeconds)
-    .option('--check-interval <DURATION>', durationHelp('time between HTTP or TCP checks, by default 10s'), timerSeconds)
+    .option(
+      '--check-interval <DURATION>',
+      durationHelp('time between HTTP or TCP checks, by default 10s'),
+      timerSeconds,
+    )
   const file = new Option('--file <PATH>', 'read the JSON body of /v1/agent/service/register instead')
   command.addOption(file.conflicts(command.options.map((option) => option.attributeName())))
   return examples(addClientOptions(command).action(register), [
@@ -105,7 +109,12 @@ export function maintCommand(): Command {
   ])
 }
 
-async function change(options: ClientOptions, path: string, request: ConsulRequestOptions, done: string): Promise<void> {
+async function change(
+  options: ClientOptions,
+  path: string,
+  request: ConsulRequestOptions,
+  done: string,
+): Promise<void> {
   const { client, output } = createContext(options)
   await client.consul(`/v1/agent/${path}`, { method: 'PUT', ...request })
   if (output.mode === 'json') output.json({ schema: 1, ok: true })

@@ -6,7 +6,13 @@ import { examples } from '../help.ts'
 import { colorStatus, shorten } from '../output/describe.ts'
 import { printOrWatch } from '../print-or-watch.ts'
 import { fetchInstances, type InstanceLine } from './catalog-client.ts'
-import { addCatalogOptions, addInstanceFilters, type CatalogOptions, type InstanceFilters, instanceQuery } from './catalog-options.ts'
+import {
+  addCatalogOptions,
+  addInstanceFilters,
+  type CatalogOptions,
+  type InstanceFilters,
+  instanceQuery,
+} from './catalog-options.ts'
 
 const HEADER = ['NODE', 'ID', 'ADDRESS', 'STATUS', 'TAGS', 'PROBLEM']
 

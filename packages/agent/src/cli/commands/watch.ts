@@ -42,7 +42,9 @@ export function watchCommand(): Command {
     path: healthPath(name),
     query: instanceQuery(options),
   }))
-  add(type('services', 'the names and tags of all services'), '-- ./reload.sh', () => ({ path: '/v1/catalog/services' }))
+  add(type('services', 'the names and tags of all services'), '-- ./reload.sh', () => ({
+    path: '/v1/catalog/services',
+  }))
   add(type('nodes', 'the nodes of the catalog'), '-- ./reload.sh', () => ({ path: '/v1/catalog/nodes' }))
   const status = new Option('--status <STATUS>', 'only checks with this status').choices(HEALTH_STATUSES)
   add(type('checks', 'health checks').addOption(status), '--status critical -- ./alert.sh', (options) => ({

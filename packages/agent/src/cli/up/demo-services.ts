@@ -89,7 +89,8 @@ export class DemoServices {
     const services: ServiceLine[] = []
     for (const { name } of SERVICES) {
       const instances = await fetchInstances(client, name, { signal })
-      const nodesWith = (status: string): string[] => instances.flatMap((one) => (one.status === status ? one.node : []))
+      const nodesWith = (status: string): string[] =>
+        instances.flatMap((one) => (one.status === status ? one.node : []))
       services.push({ name, passing: nodesWith('passing'), critical: nodesWith('critical') })
     }
     for (const [i, service] of services.entries())
