@@ -122,6 +122,7 @@ export class NodeCatalog implements Catalog {
     const { services: registrations = [], ...description } = { ...external }
     if (!Array.isArray(registrations)) throw badOption('option "services" must be an array')
     const node = toNode(description)
+    checkIdentifier('a node name', node.name)
     const services = Array.from(registrations as readonly ServiceRegistration[], toService)
     if (node.name === this.#context.node.name) throw badOption(`"${node.name}" is this node: use register() instead`)
     const kept = new Set(services.map(({ id }) => keyOf(node.name, id)))

@@ -23,6 +23,12 @@ export function worstStatus(checks: readonly { readonly status: HealthStatus }[]
   return STATUSES.findLast((status) => checks.some((check) => check.status === status)) ?? 'passing'
 }
 
+/** A member's name may contain control characters, but a line feed separates the parts of a key. */
+function checkNodeName(name: string): string {
+  if (text('a node name', name, MAX_NAME_BYTES) !== '' && !name.includes('\n')) return name
+  throw badOption('a node name must not be empty or contain a line feed')
+}
+
 /** @throws {HearsayError} `ERR_BAD_OPTION` unless the name has 1 to 255 bytes, and no control characters. */
 export function checkIdentifier(what: string, name: string): string {
   if (text(what, name, MAX_NAME_BYTES) !== '' && !/\p{Cc}/u.test(name)) return name
@@ -89,7 +95,7 @@ export function toNode(input: NodeUpdate & { readonly name: string }): NodeDescr
     checks: ['array'],
   })
   return Object.freeze({
-    name: checkIdentifier('a node name', input.name),
+    name: checkNodeName(input.name),
     id: text('a node id', input.id ?? '', MAX_NAME_BYTES),
     address: checkIdentifier('the address of a node', input.address as string),
     meta: pairs('meta', input.meta, text),
