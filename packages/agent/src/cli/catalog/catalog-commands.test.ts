@@ -84,7 +84,7 @@ describe('hearsay service', () => {
     ['register --file nothing.json', 2, 'cannot be read'],
     ['register --file x.json --port 1', 2, 'cannot be used with'],
     ['register x --check-interval 1s', 2, 'needs --check-http'],
-    ['register x --check-http ftp://x', 2, 'ftp://x'],
+    ['register x --check-http ftp://x', 2, 'must be an http://'],
   ])('rejects "%s"', async (line, code, message) => {
     expect(await ask('service', ...line.split(' '))).toEqual({
       code,

@@ -82,9 +82,11 @@ export function deregisterCommand(): Command {
   const command = new Command('deregister')
     .description('remove a service instance and its checks from this agent')
     .argument('<ID>', 'the id of the instance')
-    .action((id: string, options: ClientOptions) =>
-      change(options, `service/deregister/${encodeURIComponent(id)}`, {}, `deregistered ${id}`),
-    )
+    .action(async (id: string, options: ClientOptions) => {
+      // As in Consul, deregistering an unknown id succeeds, which would hide a typo.
+      await createContext(options).client.consul(`/v1/agent/service/${encodeURIComponent(id)}`)
+      await change(options, `service/deregister/${encodeURIComponent(id)}`, {}, `deregistered ${id}`)
+    })
   return examples(addClientOptions(command), ['hearsay service deregister web-1'])
 }
 
