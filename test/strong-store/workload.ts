@@ -14,10 +14,11 @@ interface KvEntry {
 
 /** For each agent a writer, a counter, a lock client and a registrar; for each store a strict singleton. */
 export class Workload implements AsyncDisposable {
-  readonly history = new History()
+  readonly history: History = new History()
   readonly #agents: readonly string[]
   /** Separates the keys of one workload from those of another. */
   readonly #name: string
+  readonly #hasSingletons: boolean
   readonly #stop = new AbortController()
   readonly #clients: Promise<void>[]
 
@@ -25,6 +26,7 @@ export class Workload implements AsyncDisposable {
   constructor(name: string, agents: readonly string[], stores: readonly StrongStore[]) {
     this.#name = name
     this.#agents = agents
+    this.#hasSingletons = stores.length > 0
     this.#clients = [
       ...agents.flatMap((_, agent) => [
         this.#repeat((round) => this.#write(agent, round)),
@@ -39,7 +41,13 @@ export class Workload implements AsyncDisposable {
   /** The number of successes of each kind of client. */
   get progress(): number[] {
     const { writes, increments, locks, runs, registrations } = this.history
-    return [writes.length, increments.length, locks.length, runs.length, registrations]
+    return [
+      writes.length,
+      increments.length,
+      locks.length,
+      registrations,
+      ...(this.#hasSingletons ? [runs.length] : []),
+    ]
   }
 
   /** Stops the clients, and reads the final state through the first agent. */
