@@ -1,3 +1,5 @@
+import { dnsQuery } from '../../support/dns-client.ts'
+import { waitUntil } from '../../support/wait-until.ts'
 import type { CheckSize, Report } from '../../verify/check.ts'
 import type { Cluster, InstanceId } from './cluster.ts'
 import { checkCatalog, checkEvent, checkKv, checkLock, checkMembers, holdLock } from './consul-cli.ts'
@@ -44,11 +46,11 @@ export async function runScenario(cluster: Cluster, size: CheckSize, report: Rep
     await step('restarted agent', () => cluster.startAgent('host-2'), ALL)
     await step('maintenance', () => cluster.consul('host-2', ['maint', '-enable']), ['web-1', 'web-2'])
     await step('end of maintenance', () => cluster.consul('host-2', ['maint', '-disable']), ALL)
-    // An empty answer during the restart would fail requests. The failing check shows that the programs reconnect.
+    // The failing check shows that the programs reconnect.
     const restartEdge = async (): Promise<void> => {
       await agents.edge.process.kill()
       setHealth(false)()
-      await cluster.startAgent('edge')
+      await Promise.all([cluster.startAgent('edge'), checkFirstAnswer(cluster, report)])
     }
     await step('restart of the clients’ own agent', restartEdge, ['web-1', 'web-3'])
     await step('deregistration', () => cluster.consul('host-2', ['services', 'deregister', '-id=web-3']), ['web-1'])
@@ -69,6 +71,18 @@ export async function runScenario(cluster: Cluster, size: CheckSize, report: Rep
       `${failures.length} requests through ${name} failed, first with ${failures[0]}`,
     )
   }
+}
+
+/** Queries `edge` as fast as possible while it starts. It must not say that `web` is gone before it has rejoined. */
+async function checkFirstAnswer(cluster: Cluster, report: Report): Promise<void> {
+  const question = { name: 'web.service.consul', type: 'SRV', tcp: true }
+  let rcode = 'SERVFAIL'
+  const isAnswered = async (): Promise<boolean> => {
+    rcode = (await dnsQuery(`127.0.0.1:${cluster.dnsPort}`, question).catch(() => undefined))?.rcode ?? rcode
+    return rcode !== 'SERVFAIL'
+  }
+  await waitUntil('the restarted agent answers DNS queries', isAnswered, { everyMs: 1 })
+  report.expect(rcode === 'NOERROR', `the first answer of the restarted agent was ${rcode}`)
 }
 
 /** Registers `web-1` and `web-2` with the `consul` command, and `web-3` with the npm package. */
