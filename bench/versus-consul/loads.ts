@@ -1,5 +1,6 @@
 import { Agent, get } from 'node:http'
 import { type Cluster, SERVICES } from './cluster.ts'
+import { sendDnsQueries } from './dns-load.ts'
 
 /** A kind of query. */
 export interface Load {
@@ -14,7 +15,13 @@ const CONCURRENCY = 16
 export const LOADS: readonly Load[] = [
   httpLoad('health/service', (i) => `/v1/health/service/service-${i % SERVICES}?passing&stale`, 3000),
   httpLoad('catalog/services', () => '/v1/catalog/services?stale', 800),
+  dnsLoad('A'),
+  dnsLoad('SRV'),
 ]
+
+function dnsLoad(type: 'A' | 'SRV'): Load {
+  return { name: `DNS ${type}`, run: ({ ports }, count) => sendDnsQueries(ports.dns, type, count, CONCURRENCY) }
+}
 
 function httpLoad(name: string, pathOf: (i: number) => string, minBytes: number): Load {
   const ask = (agent: Agent, port: number, path: string): Promise<void> =>

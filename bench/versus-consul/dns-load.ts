@@ -1,0 +1,31 @@
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { type Answer, encode } from 'dns-packet'
+import { SERVICES } from './cluster.ts'
+
+const INSTANCES_PER_SERVICE = 5
+const TIMEOUT_MS = 120_000
+
+/** Sends DNS queries over UDP, and rejects if an answer lacks an instance. Without EDNS, Consul would send only three. */
+export async function sendDnsQueries(
+  port: number,
+  type: 'A' | 'SRV',
+  count: number,
+  concurrency: number,
+): Promise<void> {
+  const additionals = [{ type: 'OPT', name: '.', udpPayloadSize: 4096 } as Answer]
+  const queries = Array.from({ length: SERVICES }, (_, i) =>
+    encode({ questions: [{ name: `service-${i}.service.consul`, type }], additionals }),
+  )
+  const socket = createSocket('udp4')
+  let [sent, received] = [0, 0]
+  const send = (): void => socket.send(queries[sent++ % SERVICES] as Buffer)
+  socket.on('message', (response) => {
+    const answers = response.readUInt16BE(6)
+    if (answers !== INSTANCES_PER_SERVICE) socket.emit('error', new Error(`a DNS response has ${answers} answers`))
+    else if (++received === count) socket.emit('done')
+    else if (sent < count) send()
+  })
+  socket.connect(port, '127.0.0.1', () => Array.from({ length: concurrency }, send))
+  await once(socket, 'done', { signal: AbortSignal.timeout(TIMEOUT_MS) }).finally(() => socket.close())
+}
