@@ -7,6 +7,7 @@ const NEWER_FIELDS: ReadonlySet<string> = new Set([
   'ServiceSocketPath',
   'SocketPath',
   'Timeout',
+  'x-content-type-options',
 ])
 
 /** Returns the places where hearsay's answer differs from Consul's. */

@@ -15,6 +15,10 @@ export class ChangeIndex {
     return this.#newest
   }
 
+  get hasListeners(): boolean {
+    return this.#listeners.size > 0
+  }
+
   /** Returns an index that is at least that of the last recorded change in a range. */
   indexOf(range: StrongRange): number {
     if ('key' in range) return Math.max(this.#changes.get(range.key) ?? this.#floor, 1)
@@ -50,6 +54,10 @@ export class ChangeIndex {
   reset(index: number): void {
     this.#changes.clear()
     this.#floor = this.#newest = index
+    this.wakeAll()
+  }
+
+  wakeAll(): void {
     for (const id of this.#listeners.keys()) this.#call(id)
   }
 

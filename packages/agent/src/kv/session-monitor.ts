@@ -12,7 +12,7 @@ export function bindingProblem(view: CatalogView, session: SessionSettings): str
   const node = view.node(session.node)
   if (node === undefined) return 'Missing node registration'
   const checks = [...node.checks, ...view.instancesOn(node.name).flatMap((instance) => instance.checks)]
-  for (const id of [...session.nodeChecks, ...session.serviceChecks]) {
+  for (const id of [...session.checks, ...session.nodeChecks, ...session.serviceChecks]) {
     const check = checks.find((candidate) => candidate.id === id)
     if (check === undefined) return `Missing check '${id}' registration`
     if (check.status === 'critical') return `Check '${id}' is in critical state`

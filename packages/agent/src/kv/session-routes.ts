@@ -69,7 +69,8 @@ function readSettings(body: JsonFields, agent: string): SessionSettings {
     behavior,
     lockDelayNs: Math.round(delayMs * 1e6),
     ttl: body.string('TTL') ?? '',
-    nodeChecks: [...new Set([...(nodeChecks ?? (checks === undefined ? ['serfHealth'] : [])), ...(checks ?? [])])],
+    checks: checks ?? [],
+    nodeChecks: nodeChecks ?? (checks === undefined || checks.includes('serfHealth') ? ['serfHealth'] : []),
     serviceChecks: body.objects('ServiceChecks')?.map((check) => check.string('ID') ?? '') ?? [],
   }
 }
@@ -126,6 +127,7 @@ function sessionJson(session: Session): object {
     LockDelay: session.lockDelayNs,
     Behavior: session.behavior,
     TTL: session.ttl,
+    ...(session.checks.length === 0 ? {} : { Checks: session.checks }),
     NodeChecks: session.nodeChecks,
     ServiceChecks: session.serviceChecks.length === 0 ? null : session.serviceChecks.map((ID) => ({ ID })),
     CreateIndex: session.index,

@@ -18,6 +18,8 @@ export interface SessionSettings {
   readonly lockDelayNs: number
   /** As the client wrote it. */
   readonly ttl: string
+  /** The field of older clients, for checks of either kind. */
+  readonly checks: readonly string[]
   readonly nodeChecks: readonly string[]
   readonly serviceChecks: readonly string[]
 }
@@ -64,7 +66,7 @@ export class Sessions implements Watchable<Session> {
   })
 
   subscribe(range: StrongRange, listener: () => void): () => void {
-    return this.#reader.changes.subscribe(range, listener)
+    return this.#reader.subscribe(range, listener)
   }
 
   /** Returns a session, even one that is invalid but has not released its locks yet. */

@@ -65,6 +65,15 @@ describe('check-and-set', () => {
     expect([status, text, await a.pair('k')]).toEqual([503, expect.stringContaining('outcome is unknown'), undefined])
   })
 
+  it('fails a blocking query while the store is unreachable, so that the holder of a lock notices', async () => {
+    const [a, b] = await startPair()
+    const { index } = await b.call('GET kv/k')
+    const blocked = b.call(`GET kv/k?index=${index}`)
+    await b.call(`GET kv/k?index=${index}&wait=50ms`)
+    vi.spyOn(storeOf(b), 'read').mockRejectedValue(new HearsayError('ERR_UNAVAILABLE', 'unreachable'))
+    expect([(await blocked).status, (await a.call('GET kv/k')).status]).toEqual([503, 404])
+  })
+
   it('serves many blocking queries with one watch', async () => {
     const a = await KvAgent.start('a', STRONG)
     await a.session() // the monitor's watch has started
@@ -182,6 +191,16 @@ describe('sessions', () => {
     const released = await hold(b, a, {})
     await b.agent[how]()
     await released()
+  })
+
+  it('outlive a restart of their agent within the grace period', async () => {
+    const [a, b] = await startPair()
+    const [id, bind] = [await b.session(), b.agent.node.address]
+    await b.agent.leave({ restart: true })
+    const restarted = await KvAgent.start('b', { ...STRONG, bind }, a)
+    await restarted.session()
+    const { index } = await a.call(`GET session/info/${id}`)
+    expect(await a.text(`GET session/info/${id}?index=${index}&wait=100ms`)).toContain(id)
   })
 
   it('are not ended by an agent that does not see their node, while their own agent runs', async () => {

@@ -38,7 +38,7 @@ export class StrongKv implements Watchable<KvEntry> {
   )
 
   subscribe(range: StrongRange, listener: () => void): () => void {
-    return this.#reader.changes.subscribe(range, listener)
+    return this.#reader.subscribe(range, listener)
   }
 
   /**

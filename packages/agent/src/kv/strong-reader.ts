@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError } from 'hearsay'
 import type { StrongEntry, StrongRange, StrongStore } from 'hearsay/plugins'
 import { ChangeIndex } from './change-index.ts'
@@ -18,6 +19,8 @@ export const FOLDERS = {
 /** The most guards, and the most operations, in a transaction of the strong store. */
 export const MAX_OPERATIONS = 128
 
+const PROBE_INTERVAL_MS = 1000
+
 /** Reads one folder of the strong store for blocking queries. All of them share one watch, which the first read starts. */
 export class StrongReader {
   readonly changes: ChangeIndex = new ChangeIndex()
@@ -25,6 +28,7 @@ export class StrongReader {
   readonly #folder: string
   readonly #signal: AbortSignal
   #isWatching = false
+  #isProbing = false
 
   constructor(store: StrongStore, folder: string, signal: AbortSignal) {
     this.#store = store
@@ -42,6 +46,23 @@ export class StrongReader {
     return { entries, index: Math.min(changedAt, revision) } // the watch may have seen a deletion that the read has not
   }
 
+  /** Calls a listener when the range may have changed, or the store is unreachable. */
+  subscribe(range: StrongRange, listener: () => void): () => void {
+    if (!this.#isProbing) void this.#probe()
+    return this.changes.subscribe(range, listener)
+  }
+
+  /** A watch is silent while the store is unreachable, and a lock's holder would take that to mean that it still holds. */
+  async #probe(): Promise<void> {
+    this.#isProbing = true
+    for (;;) {
+      await sleep(PROBE_INTERVAL_MS, undefined, { ref: false })
+      if (!this.changes.hasListeners || this.#signal.aborted) break
+      await this.#store.read({ key: this.#folder }).catch(() => this.changes.wakeAll())
+    }
+    this.#isProbing = false
+  }
+
   async #watch(afterRevision: number): Promise<void> {
     this.#isWatching = true
     this.changes.reset(afterRevision)
@@ -51,7 +72,7 @@ export class StrongReader {
           this.changes[entry === undefined ? 'record' : 'wake'](key.slice(this.#folder.length), revision)
     } catch {
       this.#isWatching = false // the queries read again, and the first of them restarts the watch
-      this.changes.reset(this.changes.newest)
+      this.changes.wakeAll()
     }
   }
 }

@@ -8,6 +8,7 @@ import { MAX_OPERATIONS } from './strong-reader.ts'
 
 /** Consul adds these fields to the response of a transaction that only reads. */
 const QUERY_META = { Index: 0, LastContact: 0, KnownLeader: true, ConsistencyLevel: '' }
+const QUERY_HEADERS = { 'X-Consul-KnownLeader': 'true', 'X-Consul-LastContact': '0' }
 
 /** `/v1/txn`. */
 export function txnRoute(target: KvTarget): ConsulRoute {
@@ -22,11 +23,11 @@ async function transact(target: KvTarget, request: ConsulRequest): Promise<Consu
     return what === undefined ? [] : { opIndex, what }
   })
   const { results, errors } = refusals.length > 0 ? { results: [], errors: refusals } : await kv.transact(operations)
-  const meta = operations.every(({ verb }) => isReadVerb(verb)) ? QUERY_META : {}
+  const [meta, headers] = operations.every(({ verb }) => isReadVerb(verb)) ? [QUERY_META, QUERY_HEADERS] : [{}, {}]
   const Errors = errors.map(({ opIndex, what }) => ({ OpIndex: opIndex, What: what }))
-  if (errors.length > 0) return { status: 409, json: { Results: null, Errors, ...meta } }
+  if (errors.length > 0) return { status: 409, headers, json: { Results: null, Errors, ...meta } }
   const visible = results.filter(({ key }) => request.permissions.allows('kv', key, 'read'))
-  return { json: { Results: visible.map((entry) => ({ KV: entryJson(entry) })), Errors: null, ...meta } }
+  return { headers, json: { Results: visible.map((entry) => ({ KV: entryJson(entry) })), Errors: null, ...meta } }
 }
 
 function refusalOf({ verb, key }: KvOperation, { permissions }: ConsulRequest): string | undefined {
