@@ -13,14 +13,16 @@ import { join } from 'node:path'
 import type { NodeWarning } from 'hearsay'
 import { catalog } from 'hearsay/plugins'
 import { virtualNetwork } from 'hearsay/testing'
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { AgentServices } from './agent-services.ts'
 import type { ServiceOptions } from './api.ts'
-import { readJournal } from './journal.ts'
+import { Journal, readJournal } from './journal.ts'
 
+const root = mkdtempSync(join(tmpdir(), 'hearsay-services-'))
+afterAll(() => rmSync(root, { recursive: true }))
 let folder: string
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'hearsay-services-'))
+  folder = mkdtempSync(join(root, 'test-'))
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance', 'Date'] })
 })
 afterEach(() => {
@@ -46,8 +48,7 @@ async function start(options: ServiceOptions = {}) {
   const history: string[] = []
   view.subscribe((changed) => changed.has('service:web') && history.push(view.instances('web')[0]?.status ?? 'gone'))
   services.restore('')
-  const own = folder
-  onTestFinished(() => services.close().then(() => rmSync(own, { recursive: true, force: true })))
+  onTestFinished(() => services.close())
   return { services, view, history, warnings, path, web: () => view.instances('web')[0] }
 }
 
@@ -106,6 +107,19 @@ describe('publishing', () => {
     await Promise.all(services.checks().map(({ id }) => services.updateCheck(id, 'passing', 'é'.repeat(9000))))
     expect([web()?.status, warnings]).toEqual(['passing', []])
     expect(Buffer.byteLength(services.checks()[0]?.output ?? '')).toBe(4096)
+  })
+
+  it('batches the results of many checks, but acknowledges an update only when it is published', async () => {
+    const many = Array.from({ length: 200 }, (_, index) => ({ name: 'web', id: `w${index}`, checks: [{ ttlMs: 1000 + index, status: 'passing' as const }] }))
+    const { services, view, history, web } = await start({ services: many })
+    for (let ms = 0; ms < 1300; ms++) {
+      vi.advanceTimersByTime(1)
+      view.nodes()
+    }
+    expect(view.instances('web').filter(({ status }) => status !== 'critical')).toEqual([])
+    expect(history.length).toBeLessThan(30)
+    await services.updateCheck('service:w0', 'warning')
+    expect(web()?.status).toBe('warning')
   })
 
   it('changes nothing if the catalog refuses a registration', async () => {
@@ -240,17 +254,14 @@ describe('a restart', () => {
   })
 
   it('keeps the file small', async () => {
-    const { services, path } = await start({
-      checks: Array.from({ length: 50 }, (_, index) => ({ name: `c${index}`, ttlMs: 1000 })),
-    })
-    for (let round = 0; round < 20; round++)
-      await Promise.all(
-        services
-          .checks()
-          .map(({ id }) => services.updateCheck(id, round % 2 ? 'passing' : 'warning', 'x'.repeat(4000))),
-      )
+    const path = join(folder, 'big')
+    const journal = new Journal(path, new Map(), () => {})
+    for (let round = 0; round < 20; round++) {
+      journal.set('key', String(round).padEnd(200_000))
+      await journal.flushed()
+    }
     expect(statSync(path).size).toBeLessThan(2_000_000)
-    expect((await start({ checks: [{ name: 'c7', ttlMs: 1000 }] })).services.check('c7')?.status).toBe('passing')
+    expect(await readJournal(path)).toEqual(new Map([['key', '19'.padEnd(200_000)]]))
   })
 
   it('reports a failed write, and saves the change when the disk is back', async () => {
@@ -262,6 +273,7 @@ describe('a restart', () => {
       await expect(services.register({ name: 'b' })).rejects.toThrow(/would not survive a restart/)
     expect(warnings[0]?.code).toBe('ERR_FILE')
     rmSync(path, { recursive: true })
+    vi.advanceTimersByTime(2000)
     await vi.waitFor(async () => expect([...(await readJournal(path)).keys()]).toEqual(['service/a', 'service/b']), {
       timeout: 30_000,
     })

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { HearsayError, type Logger, type NodeWarning } from 'hearsay'
 import { errorMessage } from 'hearsay/internal/base'
@@ -44,6 +45,10 @@ const MAX_SERVICES = 10_000
 const MAX_CHECKS = 10_000
 /** If the outputs of a service's checks exceed the catalog's limits, shorter ones are published. */
 const OUTPUT_LIMITS = [MAX_OUTPUT_BYTES, 256, 0]
+const MAX_OUTPUTS_BYTES = 60_000
+/** A change of the catalog takes time in proportion to the node's entries, so results are batched above this number. */
+const MAX_UNBATCHED_CHECKS = 100
+const MAX_BATCH_MS = 250
 
 /** The agent's services and checks. It keeps the catalog and the journal up to date with them. */
 export class Registry {
@@ -51,6 +56,9 @@ export class Registry {
   readonly #checks = new Map<string, RunningCheck>()
   /** The checks of each service, and under `''` those of the node. */
   readonly #checksByService = new Map<string, Set<RunningCheck>>()
+  /** The services whose results wait for the next batch. */
+  readonly #unpublished = new Set<string>()
+  #batchTimer: NodeJS.Timeout | undefined
   readonly #context: RegistryContext
   readonly #host: CheckHost
   /** Undefined without a data directory, and until the saved entries are restored. */
@@ -155,14 +163,16 @@ export class Registry {
     this.#journal?.set(`state/${id}`, check?.saved)
   }
 
-  /** Resolves when all changes are durable. @throws {HearsayError} `ERR_FILE` or `ERR_DISK_FULL` */
+  /** Resolves when all changes are published and durable. @throws {HearsayError} `ERR_FILE` or `ERR_DISK_FULL` */
   async flushed(): Promise<void> {
+    if (this.#unpublished.size > 0) await nextTurn().then(() => this.#publishBatch())
     await this.#journal?.flushed()
     await this.#context.confirmed?.()
   }
 
   async close(): Promise<void> {
     for (const check of this.#checks.values()) check.stop()
+    clearTimeout(this.#batchTimer)
     await Promise.all([this.#journal?.close(), this.#host.scheduler.idle()])
   }
 
@@ -221,6 +231,8 @@ export class Registry {
     const { catalog } = this.#context
     const service = this.service(id)
     const checks = this.checks(id).map(({ published }) => ({ ...published, output: truncate(published.output, limit) }))
+    const length = checks.reduce((sum, { output }) => sum + output.length, 0)
+    if (length > MAX_OUTPUTS_BYTES) return this.#publish(id, shorter)
     try {
       if (id === '') catalog.updateNode({ checks })
       else if (service === undefined) catalog.deregister(id)
@@ -235,8 +247,18 @@ export class Registry {
     const { id, serviceId, status, output } = check.local
     const fields = { check: id, status, output: truncate(output, 256) }
     if (status !== previous) this.#context.log[status === 'passing' ? 'info' : 'warn'](fields, 'check changed status')
-    this.#orWarn(`publish check "${id}"`, () => this.#publish(serviceId))
     this.saveCheck(id)
+    this.#unpublished.add(serviceId)
+    const { size } = this.#checks
+    if (size <= MAX_UNBATCHED_CHECKS) this.#publishBatch()
+    else this.#batchTimer ??= setTimeout(() => this.#publishBatch(), Math.min(size / 20, MAX_BATCH_MS))
+  }
+
+  #publishBatch(): void {
+    clearTimeout(this.#batchTimer)
+    this.#batchTimer = undefined
+    for (const id of this.#unpublished) this.#orWarn(`publish the checks of "${id}"`, () => this.#publish(id))
+    this.#unpublished.clear()
   }
 
   #saveService(id: string): void {
