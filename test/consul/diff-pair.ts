@@ -24,6 +24,7 @@ export class DiffPair implements AsyncDisposable {
     }
     this.#server = new HashicorpServer(program, '-config-file', config, http)
     const args = ['--insecure-http', '--dns', `127.0.0.1:${dnsPort}`, '--strong-store', 'embedded:n1']
+    args.push('--check-update-interval-ms', '0')
     this.#agent = new HearsayAgent({ name: 'n1', port, httpPort, args })
     this.#consul = new Endpoint(http, dns)
     this.#hearsay = new Endpoint(httpPort, dnsPort)

@@ -23,12 +23,19 @@ it('shows a watcher no gap or flap through a reload, SIGTERM and kill -9, and re
     rmSync(folder, { recursive: true })
   })
   const put = async (path: string, body = {}): Promise<void> => {
-    const response = await fetch(`http://127.0.0.1:${httpPort}/v1/agent/${path}`, { method: 'PUT', body: JSON.stringify(body) })
+    const response = await fetch(`http://127.0.0.1:${httpPort}/v1/agent/${path}`, {
+      method: 'PUT',
+      body: JSON.stringify(body),
+    })
     expect(response.status).toBe(200)
   }
   const { view } = observer.node.catalog
   const sees = (name: string): Promise<unknown> => waitUntil(`${name} is listed`, () => view.instances(name).length > 0)
-  const statuses = (): string => view.instances('web').map(({ status }) => status).join()
+  const statuses = (): string =>
+    view
+      .instances('web')
+      .map(({ status }) => status)
+      .join()
 
   await owner.start(observer.node.address)
   await put('service/register', { Name: 'web', ID: 'api', Check: { TTL: '1h' } })

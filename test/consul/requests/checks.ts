@@ -17,7 +17,12 @@ export const requests: readonly DiffRequest[] = [
     Checks: [TTL, { ...TTL, Name: 'named', Notes: 'n', Status: 'passing' }, { ...TTL, CheckID: 'own' }],
   }),
   service({ name: 'web', id: 'w2', address: '::2', port: 81, check: { ttl: '1h', status: 'warning' } }),
-  service({ Name: 'wan', Address: 'example.com', TaggedAddresses: { wan: { Address: '1.2.3.4', Port: 5 } }, Check: {} }),
+  service({
+    Name: 'wan',
+    Address: 'example.com',
+    TaggedAddresses: { wan: { Address: '1.2.3.4', Port: 5 } },
+    Check: {},
+  }),
   ...['services', 'checks', 'service/w1', 'service/db', 'service/none'].map((path) => get(`agent/${path}`)),
   get('agent/services?filter=a+in+Tags'),
   get('agent/checks?filter=Status==passing'),
@@ -45,7 +50,9 @@ export const requests: readonly DiffRequest[] = [
   get('health/service/db'),
   put('agent/maintenance?enable=false'),
   put('agent/service/maintenance/db?enable=0'),
-  ...['check/deregister/extra', 'check/deregister/none', 'service/deregister/w1', 'service/deregister/none'].map((path) => put(`agent/${path}`)),
+  ...['check/deregister/extra', 'check/deregister/none', 'service/deregister/w1', 'service/deregister/none'].map(
+    (path) => put(`agent/${path}`),
+  ),
   get('agent/checks'),
 
   ...['', '{', '[]', {}, { Name: 1 }].map((body) => service(body)),
@@ -74,12 +81,20 @@ export const requests: readonly DiffRequest[] = [
     ...{ ...RDS, NodeMeta: { external: 'true' }, Service: { Service: 'pg', Port: 5432, Tags: ['main'] } },
     Checks: [{ Name: 'up', ServiceID: 'pg', Status: 'passing', Output: 'ok' }, { Name: 'ping' }],
   }),
-  put('catalog/register', { Node: 'rds', SkipNodeUpdate: true, Service: { ID: 'pg2', Service: 'pg', Address: '10.0.0.8' } }),
+  put('catalog/register', {
+    Node: 'rds',
+    SkipNodeUpdate: true,
+    Service: { ID: 'pg2', Service: 'pg', Address: '10.0.0.8' },
+  }),
   get('health/service/pg'),
-  ...[{}, { Node: 'x' }, { ...RDS, Service: { ID: 'x' } }, { ...RDS, ID: 'x' }, { ...RDS, Datacenter: 'far' }].map((body) => put('catalog/register', body)),
+  ...[{}, { Node: 'x' }, { ...RDS, Service: { ID: 'x' } }, { ...RDS, ID: 'x' }, { ...RDS, Datacenter: 'far' }].map(
+    (body) => put('catalog/register', body),
+  ),
   put('catalog/register', { ...RDS, Check: { Name: 'k', ServiceID: 'none' } }),
   put('catalog/register', { ...RDS, Check: { Name: 'k', Node: 'other' } }),
-  ...[{}, { Node: 'none' }, { Node: 'rds', CheckID: 'ping' }, { Node: 'rds', ServiceID: 'pg' }].map((body) => put('catalog/deregister', body)),
+  ...[{}, { Node: 'none' }, { Node: 'rds', CheckID: 'ping' }, { Node: 'rds', ServiceID: 'pg' }].map((body) =>
+    put('catalog/deregister', body),
+  ),
   get('health/node/rds'),
   get('catalog/node/rds'),
   put('catalog/deregister', { Node: 'rds' }),

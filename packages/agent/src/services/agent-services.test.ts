@@ -110,7 +110,11 @@ describe('publishing', () => {
   })
 
   it('batches the results of many checks, but acknowledges an update only when it is published', async () => {
-    const many = Array.from({ length: 200 }, (_, index) => ({ name: 'web', id: `w${index}`, checks: [{ ttlMs: 1000 + index, status: 'passing' as const }] }))
+    const many = Array.from({ length: 200 }, (_, index) => ({
+      name: 'web',
+      id: `w${index}`,
+      checks: [{ ttlMs: 1000 + index, status: 'passing' as const }],
+    }))
     const { services, view, history, web } = await start({ services: many })
     for (let ms = 0; ms < 1300; ms++) {
       vi.advanceTimersByTime(1)

@@ -31,7 +31,9 @@ describe.concurrent('the routes of the agent’s services', () => {
   it('accept the requests of Go and Python clients', async () => {
     const agent = await start('a')
     const zeroes = { Tags: null, Weights: null, Connect: {}, Kind: '', Future: 1, Check: { TTL: '', Header: {} } }
-    expect(await call(agent, 'PUT agent/service/register', { Name: 'go', Checks: [{ TTL: 1e10, Args: [] }], ...zeroes })).toBe('200')
+    expect(
+      await call(agent, 'PUT agent/service/register', { Name: 'go', Checks: [{ TTL: 1e10, Args: [] }], ...zeroes }),
+    ).toBe('200')
     expect(await call(agent, 'PUT agent/service/register', { name: 'py', check: { ttl: '1m' } })).toBe('200')
     expect(await call(agent, 'GET agent/check/warn/service:py?note=slow')).toBe('200')
     expect(await call(agent, 'GET agent/health/service/name/py?format=text')).toBe('429 warning')
@@ -42,7 +44,9 @@ describe.concurrent('the routes of the agent’s services', () => {
     const agent = await start('a')
     for (const more of [{ Connect: { SidecarService: {} } }, { Kind: 'mesh-gateway' }, { Check: { UDP: 'a:1' } }])
       expect(await call(agent, 'PUT agent/service/register', { Name: 'a', ...more })).toMatch(/^400 .*does not support/)
-    expect(await call(agent, 'PUT agent/check/register', { Name: 'a', ScriptArgs: ['id'], Interval: '1s' })).toMatch(/^500 Scripts are disabled/)
+    expect(await call(agent, 'PUT agent/check/register', { Name: 'a', ScriptArgs: ['id'], Interval: '1s' })).toMatch(
+      /^500 Scripts are disabled/,
+    )
     expect([agent.services.list(), agent.services.checks()]).toEqual([[], []])
   })
 
@@ -80,13 +84,18 @@ describe.concurrent('the routes of the agent’s services', () => {
     ]
     expect(await call(agent, 'PUT agent/service/register', { Name: 'web' }, secret)).toBe('200')
     for (const [request, body] of attempts) expect(await call(agent, request, body, secret), request).toMatch(/^403/)
-    for (const list of ['services', 'checks']) expect(await call(agent, `GET agent/${list}`, undefined, secret)).not.toContain('db')
+    for (const list of ['services', 'checks'])
+      expect(await call(agent, `GET agent/${list}`, undefined, secret)).not.toContain('db')
   })
 })
 
 describe.concurrent('external nodes', () => {
   const rds = (service: string): object => ({ Node: 'rds', Address: 'db.example.com', Service: { Service: service } })
-  const listed = ({ node }: Agent): string => node.catalog.view.instancesOn('rds').map(({ id }) => id).join()
+  const listed = ({ node }: Agent): string =>
+    node.catalog.view
+      .instancesOn('rds')
+      .map(({ id }) => id)
+      .join()
 
   it('outlive their agent, reach later members, and can be removed through any agent', async () => {
     const a = await start('a')
@@ -106,7 +115,9 @@ describe.concurrent('external nodes', () => {
   it('survive a restart, and are left unchanged by an invalid request', async () => {
     const first = await start('a', { dataDir: folder })
     await call(first, 'PUT catalog/register', rds('pg'))
-    expect(await call(first, 'PUT catalog/register', { ...rds('x'), Check: { Name: 'c', Status: 'fine' } })).toMatch(/^400/)
+    expect(await call(first, 'PUT catalog/register', { ...rds('x'), Check: { Name: 'c', Status: 'fine' } })).toMatch(
+      /^400/,
+    )
     expect(await call(first, 'PUT catalog/register', { Node: 'a', Address: '10.0.0.1' })).toMatch(/^400 .*is a member/)
     expect(listed(first)).toBe('pg')
     await first.close()

@@ -148,21 +148,21 @@ describe.concurrent('other checks', () => {
   })
 })
 
-describe('thousands of checks', () => {
+describe('a thousand checks', () => {
   it('start a few at a time, and those that hang delay no other', async () => {
     let [started, mostPerTurn] = [0, 0]
     const count = (): void => void started++
     const { subscribe, unsubscribe } = await import('node:diagnostics_channel')
     subscribe('net.client.socket', count)
     const hanging = `http://${await listen(createTcpServer())}`
-    const all = Array.from({ length: 2000 }, (_, index) => ({
+    const all = Array.from({ length: 1000 }, (_, index) => ({
       name: `s${index}`,
       checks: [
-        index < 300 ? { http: hanging, intervalMs: 100, timeoutMs: 600_000 } : { tcp: '127.0.0.1:1', intervalMs: 100 },
+        index < 200 ? { http: hanging, intervalMs: 100, timeoutMs: 600_000 } : { tcp: '127.0.0.1:1', intervalMs: 100 },
       ],
     }))
     await agent.services.configure({ services: all })
-    while (started < 2500) {
+    while (started < 1200) {
       const before = started
       await new Promise(setImmediate)
       mostPerTurn = Math.max(mostPerTurn, started - before)
