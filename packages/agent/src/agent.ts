@@ -297,7 +297,7 @@ export class Agent implements AsyncDisposable {
   /** Adds the routes of each feature to the Consul-compatible API. */
   #addConsulRoutes(consul: ConsulApi): void {
     consul.router.add(refusalRoutes())
-    consul.router.add(this.#services.routes(consul.blocking))
+    consul.router.add(this.#services.routes(consul))
     this.#strongCatalog?.attach(consul, this.#services)
   }
 

@@ -4,6 +4,8 @@ const get = (path: string): DiffRequest => ({ path: `/v1/${path}` })
 const put = (path: string, body: string | object = ''): DiffRequest => ({ method: 'PUT', path: `/v1/${path}`, body })
 const service = (body: string | object, query = ''): DiffRequest => put(`agent/service/register${query}`, body)
 const check = (body: object): DiffRequest => put('agent/check/register', body)
+/** Compares only the status of an error that hearsay words in its own way. */
+const reworded = (request: DiffRequest): DiffRequest => ({ ...request, only: [] })
 const TTL = { TTL: '1h' }
 const RDS = { Node: 'rds', Address: '10.0.0.9' }
 
@@ -37,9 +39,9 @@ export const requests: readonly DiffRequest[] = [
   check({ ID: 'extra', Name: 'Extra', ServiceID: 'db', ...TTL }),
   get('agent/checks'),
   get('health/service/web'),
-  service({ Name: 'web', ID: 'w1', Check: { ...TTL, CheckID: 'own' } }),
+  service({ Name: 'web', ID: 'w1', Tags: ['b', 'a'], Check: { ...TTL, CheckID: 'own' } }),
   get('agent/checks'),
-  service({ Name: 'web', ID: 'w1', Check: { ...TTL, CheckID: 'own' } }, '?replace-existing-checks'),
+  service({ Name: 'web', ID: 'w1', Tags: ['b', 'a'], Check: { ...TTL, CheckID: 'own' } }, '?replace-existing-checks'),
   get('agent/checks'),
 
   put('agent/service/maintenance/db?enable=true&reason=backup'),
@@ -55,7 +57,18 @@ export const requests: readonly DiffRequest[] = [
   ),
   get('agent/checks'),
 
-  ...['', '{', '[]', {}, { Name: 1 }].map((body) => service(body)),
+  ...['', {}].map((body) => service(body)),
+  ...['{', '[]', { Name: 1 }].map((body) => reworded(service(body))),
+  ...[{ TTL: 'x' }, { ...TTL, Status: 'x' }, { Args: ['true'], Interval: '1s' }].map((Check) =>
+    reworded(service({ Name: 'bad', Check })),
+  ),
+  reworded(check({ Name: 'c', Status: 'x', ...TTL })),
+  reworded(put('catalog/register', { ...RDS, ID: 'x' })),
+  ...[{ Port: 70_000 }, { Check: { TCP: 'a:1', HTTP: 'http://a', Interval: '1h' } }].map((more) => ({
+    ...service({ Name: 'odd', ...more }),
+    differs: 'more than one type',
+  })),
+  put('agent/service/deregister/odd'),
   ...[
     { Address: '0.0.0.0' },
     { Meta: { 'consul-x': '1' } },
@@ -65,11 +78,8 @@ export const requests: readonly DiffRequest[] = [
     { Check: { HTTP: 'http://a' } },
     { Check: { TCP: 'a:1', Interval: '1s', ...TTL } },
     { Check: { AliasService: 'db', ...TTL } },
-    { Check: { TTL: 'x' } },
-    { Check: { ...TTL, Status: 'x' } },
-    { Check: { Args: ['true'], Interval: '1s' } },
   ].map((more) => service({ Name: 'bad', ...more })),
-  ...[{}, { Name: 'c' }, { Name: 'c', ServiceID: 'none', ...TTL }, { Name: 'c', Status: 'x', ...TTL }].map(check),
+  ...[{}, { Name: 'c' }, { Name: 'c', ServiceID: 'none', ...TTL }].map(check),
   put('agent/check/pass/none'),
   put('agent/check/update/disk', { Status: 'x' }),
   ...['none?enable=true', 'db', 'db?enable=x', ''].map((rest) => put(`agent/service/maintenance/${rest}`)),
@@ -87,8 +97,8 @@ export const requests: readonly DiffRequest[] = [
     Service: { ID: 'pg2', Service: 'pg', Address: '10.0.0.8' },
   }),
   get('health/service/pg'),
-  ...[{}, { Node: 'x' }, { ...RDS, Service: { ID: 'x' } }, { ...RDS, ID: 'x' }, { ...RDS, Datacenter: 'far' }].map(
-    (body) => put('catalog/register', body),
+  ...[{}, { Node: 'x' }, { ...RDS, Service: { ID: 'x' } }, { ...RDS, Datacenter: 'far' }].map((body) =>
+    put('catalog/register', body),
   ),
   put('catalog/register', { ...RDS, Check: { Name: 'k', ServiceID: 'none' } }),
   put('catalog/register', { ...RDS, Check: { Name: 'k', Node: 'other' } }),

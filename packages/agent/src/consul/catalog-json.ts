@@ -63,7 +63,8 @@ export interface CheckJson {
 /** Converts the checks of an instance, or else those of the node itself. */
 export function checksJson(node: CatalogNode, instance?: ServiceInstance): CheckJson[] {
   const { checks, createIndex, modifyIndex } = instance ?? node
-  return checks.map(({ id, name, status, notes, output, type }: HealthCheck) => ({
+  const sorted = checks.toSorted((a, b) => (a.id.toLowerCase() < b.id.toLowerCase() ? -1 : 1)) // as Consul's index
+  return sorted.map(({ id, name, status, notes, output, type }: HealthCheck) => ({
     Node: node.name,
     CheckID: id,
     Name: name,

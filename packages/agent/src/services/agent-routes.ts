@@ -27,6 +27,11 @@ const CHECK_SHAPE = {
   ...{ Node: '', CheckID: '', Name: '', Status: '', Notes: '', Output: '', Type: '', Interval: '', Timeout: '' },
   ...{ ServiceID: '', ServiceName: '', ServiceTags: [''] },
 }
+/** Consul's `agent/health` reports neither the type nor the definition of a check, but has their fields. */
+const NO_DEFINITION = {
+  ...{ Interval: '0s', Timeout: '0s', DeregisterCriticalServiceAfter: '0s' },
+  ...{ HTTP: '', Header: null, Method: '', Body: '', TLSSkipVerify: false, TCP: '' },
+}
 
 /** The routes under `/v1/agent` that read and change the agent's own services and checks. */
 export class ServiceRoutes {
@@ -214,7 +219,7 @@ export class ServiceRoutes {
     return {
       AggregatedStatus: status,
       Service: this.#serviceJson(service),
-      Checks: checks.map((check) => this.#checkJson(check)),
+      Checks: checks.map((check) => ({ ...this.#checkJson(check), Type: '', Definition: NO_DEFINITION })),
     }
   }
 

@@ -47,7 +47,7 @@ async function start(options: ServiceOptions = {}) {
   const { view } = node.catalog
   const history: string[] = []
   view.subscribe((changed) => changed.has('service:web') && history.push(view.instances('web')[0]?.status ?? 'gone'))
-  services.restore('')
+  services.restore()
   onTestFinished(() => services.close())
   return { services, view, history, warnings, path, web: () => view.instances('web')[0] }
 }

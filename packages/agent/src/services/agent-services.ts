@@ -37,10 +37,10 @@ export class AgentServices {
     this.#registry = new Registry(context)
   }
 
-  /** @internal Publishes the node's description, and the configured and saved services. */
-  restore(nodeId: string): void {
+  /** @internal Publishes the node's metadata, and the configured and saved services. */
+  restore(): void {
     const { catalog, options } = this.#context
-    catalog.updateNode({ id: nodeId, meta: options.nodeMeta ?? {} })
+    catalog.updateNode({ meta: options.nodeMeta ?? {} })
     this.#registry.restore(toDefinitions(options))
   }
 

@@ -1,7 +1,8 @@
-import type { HearsayNode } from 'hearsay'
 import type { HealthStatus } from 'hearsay/plugins'
 import { type JsonFields, jsonBody } from '../consul/json-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulRoute, type Permissions } from '../consul/route.ts'
+import type { ConsulRouter } from '../consul/router.ts'
+import type { AgentNode } from '../options.ts'
 import type { LocalService } from './api.ts'
 import { readService } from './consul-format.ts'
 import { toService } from './definitions.ts'
@@ -13,9 +14,10 @@ type Edit = (parts: ExternalParts, name: string, body: JsonFields, permissions: 
 /** Returns `/v1/catalog/register` and `/v1/catalog/deregister`, which manage external nodes. */
 export function externalNodeRoutes(
   nodes: Pick<ExternalNodes, 'update'>,
-  node: HearsayNode,
-  datacenter: string,
+  node: AgentNode,
+  router: Pick<ConsulRouter, 'forward'>,
 ): ConsulRoute[] {
+  const { datacenter } = node.catalog.view
   const route = (verb: string, edit: Edit): ConsulRoute => ({
     methods: ['PUT'],
     path: `/v1/catalog/${verb}`,
@@ -23,8 +25,9 @@ export function externalNodeRoutes(
     async handle(request: ConsulRequest) {
       const body = jsonBody(request)
       const name = body.string('Node') || fail('Must provide node')
-      const wanted = body.string('Datacenter') || datacenter
-      if (wanted.toLowerCase() !== datacenter) fail(`No path to datacenter "${wanted}": name it in ?dc=`)
+      const wanted = body.string('Datacenter')?.toLowerCase() || datacenter
+      if (wanted !== datacenter && request.query.get('dc')) fail('?dc= and the Datacenter in the body differ')
+      if (wanted !== datacenter) return router.forward(wanted, request, route(verb, edit))
       if (/\p{Cc}/u.test(name)) throw new ConsulError(400, 'A node name must not contain control characters')
       request.permissions.require('node', name, 'write')
       const isMember = node.members().some((member) => member.name === name && member.status !== 'left')

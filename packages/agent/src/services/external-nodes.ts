@@ -67,15 +67,10 @@ export class ExternalNodes {
     await store.ready({ signal: AbortSignal.timeout(SYNC_TIMEOUT_MS) }).catch(() => {
       throw new HearsayError('ERR_NOT_CAUGHT_UP', 'this agent has not yet received the external nodes: try again')
     })
+    if (planWrites(store, name, edit).writes.length === 0) return // without making other agents open the store
     const replicas = this.#peers().length > 0 || (await this.#inviteSome(FANOUT)) ? 2 : 1
-    const before = new Map([...store.entries(prefixOf(name))].map(([key, { text }]) => [key, text]))
-    const parts = readParts(store, name)
-    edit(parts)
+    const { parts, writes } = planWrites(store, name, edit)
     this.#list(name, parts) // validates
-    const after = toRecords(name, parts)
-    const writes = [...new Set([...before.keys(), ...after.keys()])]
-      .map((key) => ({ key, value: after.get(key) }))
-      .filter(({ key, value }) => JSON.stringify(value) !== before.get(key))
     try {
       if (writes.length > 0) await store.batch(writes, { replicas, timeoutMs: PEER_TIMEOUT_MS })
     } catch (error) {
@@ -134,7 +129,7 @@ export class ExternalNodes {
     this.#node.on('join', ({ name }) => {
       if (hasRecords() && Math.random() * this.#node.members().length < FANOUT) void this.#invite(name)
     })
-    void this.#inviteSome(FANOUT)
+    if (hasRecords()) void this.#inviteSome(FANOUT)
   }
 
   /** Invites random members that are not known to have the store open. Returns whether one accepted. */
@@ -190,6 +185,19 @@ function readParts(store: ReplicatedStore<unknown>, name: string): ExternalParts
     ([, { serviceId }]) => serviceId === '' || services.has(serviceId),
   )
   return { node, services, checks: new Map(checks) }
+}
+
+function planWrites(
+  store: ReplicatedStore<unknown>,
+  name: string,
+  edit: (parts: ExternalParts) => void,
+): { parts: ExternalParts; writes: { key: string; value: unknown }[] } {
+  const before = new Map([...store.entries(prefixOf(name))].map(([key, { text }]) => [key, text]))
+  const parts = readParts(store, name)
+  edit(parts)
+  const after = toRecords(name, parts)
+  const writes = [...new Set([...before.keys(), ...after.keys()])].map((key) => ({ key, value: after.get(key) }))
+  return { parts, writes: writes.filter(({ key, value }) => JSON.stringify(value) !== before.get(key)) }
 }
 
 function toRecords(name: string, { node, services, checks }: ExternalParts): Map<string, unknown> {

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
+import { isIPv6 } from 'node:net'
 import { join } from 'node:path'
 import type { Logger, NodeWarning } from 'hearsay'
-import type { BlockingQueries } from '../consul/blocking.ts'
+import type { ConsulApi } from '../consul/consul-api.ts'
 import type { ConsulRoute } from '../consul/route.ts'
 import type { AgentNode, AgentOptions } from '../options.ts'
 import { ServiceRoutes } from './agent-routes.ts'
@@ -51,19 +52,24 @@ export class ServiceFeature {
     this.#external = new ExternalNodes(node, options.dataDir && join(options.dataDir, '.external-nodes'), warn)
   }
 
-  routes(blocking: BlockingQueries): ConsulRoute[] {
+  routes({ blocking, router }: Pick<ConsulApi, 'blocking' | 'router'>): ConsulRoute[] {
     const { name, catalog } = this.#node
     const { routes } = new ServiceRoutes(this.local, name, catalog.view, blocking)
     const update: ExternalNodes['update'] = async (node, edit) => {
       await this.#external.update(node, edit)
       await this.writeThrough?.external(node, edit)
     }
-    return [...routes, ...externalNodeRoutes({ update }, this.#node, catalog.view.datacenter)]
+    return [...routes, ...externalNodeRoutes({ update }, this.#node, router)]
   }
 
   /** Publishes the agent's own services before it returns, and then lists the external nodes. */
   async start(): Promise<void> {
-    this.local.restore(nodeId(this.#node.catalog.view.datacenter, this.#node.name))
+    const { name, catalog } = this.#node
+    const host = this.#node.member(name)?.host ?? ''
+    const family = isIPv6(host) ? 'ipv6' : 'ipv4'
+    const taggedAddresses = { lan: host, [`lan_${family}`]: host, wan: host, [`wan_${family}`]: host }
+    catalog.updateNode({ id: nodeId(catalog.view.datacenter, name), taggedAddresses })
+    this.local.restore()
     await this.#external.start()
   }
 
