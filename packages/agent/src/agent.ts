@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import {
   createNode,
   HearsayError,
+  type HearsayNode,
   type LeaveResult,
   type Member,
   type MemberStatus,
@@ -19,6 +20,9 @@ import { refusalRoutes } from './consul/refusal-routes.ts'
 import { redactedSettings } from './diagnosis/process-report.ts'
 import { dnsSettings } from './dns/dns-options.ts'
 import { DnsServer } from './dns/dns-server.ts'
+import { attachFederation } from './federation/consul-federation.ts'
+import { remoteLookup } from './federation/dns-federation.ts'
+import { checkFederation, startWanNode } from './federation/wan-node.ts'
 import { checkHandler } from './handlers/handler-options.ts'
 import { EventHandlers } from './handlers/handlers.ts'
 import type { HandlerAgent } from './handlers/program-environment.ts'
@@ -52,6 +56,8 @@ export type { AgentNode, AgentOptions, ReloadResult }
 export class Agent implements AsyncDisposable {
   /** The underlying node, for using the library API in the same process. */
   readonly node: AgentNode
+  /** The node in the WAN pool, if the agent is a gateway. */
+  readonly wan: HearsayNode | undefined
   /** The store that the `strongStore` option names, if any. It is closed with the agent. */
   readonly strongStore: StrongStore | undefined
   /** Resolves when the agent has stopped, for any reason. */
@@ -75,9 +81,10 @@ export class Agent implements AsyncDisposable {
   #leaving: Promise<LeaveResult> | undefined
 
   /** @internal Use `createAgent()`. */
-  constructor(options: AgentOptions, node: AgentNode, log: RecentLog, saved: SavedServices) {
+  constructor(options: AgentOptions, node: AgentNode, log: RecentLog, saved: SavedServices, wan?: HearsayNode) {
     this.#options = options
     this.node = node
+    this.wan = wan
     this.strongStore = (node as { readonly strongStore?: StrongStore }).strongStore
     this.#log = log
     this.closed = new Promise((resolve) => {
@@ -90,7 +97,8 @@ export class Agent implements AsyncDisposable {
       this.strongStore && new StrongCatalog(node, this.strongStore, log, (warning) => this.#warnings.add(warning))
     this.#handlers = this.#createHandlers()
     this.#readiness = new Readiness(node)
-    this.#dns = new DnsServer({ catalog: node.catalog, nodeName: node.name }, dnsSettings(options.dns), options.logger)
+    const dnsSources = { catalog: node.catalog, nodeName: node.name, remote: remoteLookup(node, options.federation) }
+    this.#dns = new DnsServer(dnsSources, dnsSettings(options.dns), options.logger)
     this.#metrics = new AgentMetrics(node, this.#dns.stats, options.metricsCompat)
     this.#servers = new AgentServers(options, {
       node,
@@ -299,6 +307,7 @@ export class Agent implements AsyncDisposable {
     consul.router.add(refusalRoutes())
     consul.router.add(this.#services.routes(consul))
     this.#strongCatalog?.attach(consul, this.#services)
+    attachFederation(this.node, this.wan, consul, this.#servers.access)
   }
 
   #createHandlers(): EventHandlers {
@@ -322,7 +331,9 @@ export class Agent implements AsyncDisposable {
 
   #leave(): Promise<LeaveResult> {
     this.#readiness.leave()
-    const leave = (): Promise<LeaveResult> => this.node.leave({ timeoutMs: this.#options.leaveTimeoutMs })
+    const limit = { timeoutMs: this.#options.leaveTimeoutMs }
+    const leave = async (): Promise<LeaveResult> =>
+      (await Promise.all([this.node.leave(limit), this.wan?.leave(limit)]))[0]
     this.#leaving ??= (this.#strongCatalog?.leave().then(leave) ?? leave()).then((result) => {
       const unconfirmed = result.unconfirmed.map(({ kind, name }) => `${kind} ${name}`)
       if (result.unconfirmed.some(({ isOnDisk }) => !isOnDisk))
@@ -354,6 +365,7 @@ export class Agent implements AsyncDisposable {
       this.#servers.close(),
       this.#dns.close(),
       this.node.close(),
+      this.wan?.close(),
       this.#handlers.close(),
       this.#services.close(),
     ])
@@ -397,13 +409,20 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   void new Acl(options.acl) // validates the rules before a port is bound
   dnsSettings(options.dns)
   checkLeaveTimeout(options)
+  checkFederation(options)
   const plugins = [...strongStorePlugins(options), kvPeers()]
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
   const saved = await loadServices(options)
   const log = new RecentLog(logger)
-  const node = await createNode({ ...toNodeOptions(options, plugins), snapshot, logger: log })
-  const agent = new Agent(options, node, log, saved)
+  const wan = await startWanNode(options, log)
+  const node = await createNode({ ...toNodeOptions(options, plugins, wan), snapshot, logger: log }).catch(
+    async (error) => {
+      await wan?.close()
+      throw error
+    },
+  )
+  const agent = new Agent(options, node, log, saved, wan)
   try {
     await agent.start()
   } catch (error) {

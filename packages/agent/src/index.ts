@@ -2,6 +2,7 @@
 export { Agent, type AgentNode, type AgentOptions, createAgent, type ReloadResult } from './agent.ts'
 export type { Reconfigurable } from './options.ts'
 export type { AgentStoreOptions } from './agent-stores.ts'
+export type { AgentFederationOptions, WanOptions } from './federation/wan-node.ts'
 export { agentOptions, logOptions } from './config/agent-options.ts'
 export { checkConfig, type CheckedConfig } from './config/check-config.ts'
 export { ConfigError } from './config/config-error.ts'

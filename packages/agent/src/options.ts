@@ -1,16 +1,17 @@
 import type { HearsayNode, NodeOptions } from 'hearsay'
-import { type AnyPlugin, catalog, type CatalogOptions } from 'hearsay/plugins'
+import { type AnyPlugin, catalog, type CatalogOptions, federation } from 'hearsay/plugins'
 import type { AgentStoreOptions } from './agent-stores.ts'
 import type { AclOptions } from './consul/acl.ts'
 import type { DnsOptions } from './dns/dns-options.ts'
+import type { AgentFederationOptions, WanOptions } from './federation/wan-node.ts'
 import type { HandlerOptions } from './handlers/handler-options.ts'
 import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
 import type { StrongStoreOptions } from './strong/options.ts'
 import type { ServiceOptions } from './services/api.ts'
 
-type AgentPlugins = readonly [ReturnType<typeof catalog>]
+type AgentPlugins = readonly [ReturnType<typeof catalog>, ReturnType<typeof federation>]
 
-/** The node of an agent. It has the `catalog` plugin besides the default ones. */
+/** The node of an agent. It has the `catalog` and `federation` plugins besides the default ones. */
 export type AgentNode = HearsayNode<AgentPlugins>
 
 /** The result of reloading the configuration: the keys of the settings that changed. */
@@ -74,6 +75,10 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
    * RPC is not encrypted. Default: clients present a token or, on Linux, run as the same OS user as the agent.
    */
   readonly rpcAuthKey?: string | undefined
+  /** Makes the agent a gateway of its datacenter, with a second node in the WAN pool. Default: none. */
+  readonly wan?: WanOptions | undefined
+  /** How the agent uses the services of other datacenters. */
+  readonly federation?: AgentFederationOptions | undefined
   /** Additional metric naming schemes to export alongside hearsay's own. */
   readonly metricsCompat?: readonly CompatibleMetrics[] | undefined
   /**
@@ -94,7 +99,11 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
 }
 
 /** Returns the options without the agent-specific ones. */
-export function toNodeOptions(options: AgentOptions, more: readonly AnyPlugin[] = []): NodeOptions<AgentPlugins> {
+export function toNodeOptions(
+  options: AgentOptions,
+  more: readonly AnyPlugin[] = [],
+  wan?: HearsayNode,
+): NodeOptions<AgentPlugins> {
   const {
     datacenter,
     restartGraceMs,
@@ -105,6 +114,8 @@ export function toNodeOptions(options: AgentOptions, more: readonly AnyPlugin[] 
     token: _token,
     tokenDir: _tokenDir,
     acl: _acl,
+    wan: _wan,
+    federation: federationOptions,
     http: _http,
     monitor: _monitor,
     dns: _dns,
@@ -124,6 +135,10 @@ export function toNodeOptions(options: AgentOptions, more: readonly AnyPlugin[] 
     reload: _reload,
     ...nodeOptions
   } = options
-  const plugins = [catalog({ datacenter, restartGraceMs }), ...more, ...ownPlugins] as unknown as AgentPlugins
+  const discovery = [
+    catalog({ datacenter, restartGraceMs }),
+    federation({ wan, expireAfterMs: federationOptions?.expireAfterMs }),
+  ]
+  const plugins = [...discovery, ...more, ...ownPlugins] as unknown as AgentPlugins
   return { ...nodeOptions, plugins, insecure: insecureGossip, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
 }

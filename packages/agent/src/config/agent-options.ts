@@ -26,7 +26,8 @@ import type { SettingsMap } from './values.ts'
  * const agent = await createAgent(agentOptions(settings))
  */
 export function agentOptions(settings: SettingsMap): AgentOptions {
-  const keys = readKeys(settings)
+  const [keys, wanKeys] = [readKeys(settings, 'key'), readKeys(settings, 'wanKey')]
+  const failover = settingValue<readonly string[]>(settings, 'dnsFailover')
   const options: Record<string, unknown> = {
     name: settingValue(settings, 'name'),
     bind: settingValue(settings, 'bind'),
@@ -38,6 +39,16 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     label: settingValue(settings, 'label'),
     datacenter: settingValue(settings, 'datacenter'),
     restartGraceMs: readNumber(settings, 'restartGraceMs'),
+    wan: nonEmpty({
+      bind: settingValue(settings, 'wanBind'),
+      advertise: settingValue(settings, 'wanAdvertise'),
+      join: settingValue(settings, 'wanJoin'),
+      key: wanKeys.length > 0 ? wanKeys : undefined,
+    }),
+    federation: nonEmpty({
+      expireAfterMs: readNumber(settings, 'federationExpireAfterMs'),
+      dnsFailover: failover?.length === 1 && /^\d+$/.test(String(failover[0])) ? Number(failover[0]) : failover,
+    }),
     region: settingValue(settings, 'region'),
     zone: settingValue(settings, 'zone'),
     profile: oneOf(settings, 'profile', Object.keys(PROFILES) as ProfileName[]),
@@ -118,9 +129,13 @@ function readNumber(settings: SettingsMap, key: string): unknown {
   return coerceSettings(setting && { ...setting, value: { [key]: setting.value as string } }, { [key]: 0 })?.[key]
 }
 
-function readKeys(settings: SettingsMap): readonly string[] {
-  const file = settings.get('keyFile')
-  const configured = settings.get('key')
+function nonEmpty(fields: object): object | undefined {
+  return Object.values(fields).some((value) => value !== undefined) ? fields : undefined
+}
+
+function readKeys(settings: SettingsMap, setting: 'key' | 'wanKey'): readonly string[] {
+  const file = settings.get(`${setting}File`)
+  const configured = settings.get(setting)
   if (file === undefined) return (configured?.value ?? []) as readonly string[]
   if (configured !== undefined)
     throw new ConfigError(file.origin, `keys are also set by ${configured.origin}: use only one of the two`)

@@ -2,6 +2,7 @@ import { HearsayError } from 'hearsay'
 import { checkOptions, validateStoreOptions } from 'hearsay/internal'
 import { checkAccess } from '../access/agent-access.ts'
 import { dnsSettings } from '../dns/dns-options.ts'
+import { checkFederation } from '../federation/wan-node.ts'
 import type { LogOptions } from '../log/agent-log.ts'
 import { type AgentOptions, toNodeOptions } from '../options.ts'
 import { toDefinitions } from '../services/definitions.ts'
@@ -37,6 +38,7 @@ export function checkConfig(settings: SettingsMap, origin: string): CheckedConfi
 
 function checkAgent(options: AgentOptions): void {
   const { stores = {}, partition } = options
+  checkFederation(options)
   checkOptions(toNodeOptions(options))
   checkAccess(options)
   dnsSettings(options.dns)

@@ -132,7 +132,8 @@ export class Acl {
   }
 }
 
-function tokenOf({ query, headers }: Pick<ConsulRequest, 'query' | 'headers'>): string {
+/** Returns the token that a request presents, or `''`. */
+export function tokenOf({ query, headers }: Pick<ConsulRequest, 'query' | 'headers'>): string {
   const { 'x-consul-token': header, authorization } = headers
   return String(query.get('token') || header || (/^Bearer +(\S+)$/i.exec(String(authorization))?.[1] ?? ''))
 }

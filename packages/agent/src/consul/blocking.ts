@@ -136,7 +136,8 @@ export class BlockingQueries {
   }
 }
 
-function waitParam(request: ConsulRequest): number {
+/** Returns how long a blocking query waits, before jitter. @throws ConsulError 400 */
+export function waitParam(request: ConsulRequest): number {
   const ms = durationParam(request, 'wait', 'Invalid wait time') ?? 0
   return ms > 0 ? Math.min(ms, MAX_WAIT_MS) : DEFAULT_WAIT_MS
 }

@@ -1,6 +1,7 @@
 import type { HearsayNode, KeyReport, Member } from 'hearsay'
 import { coordinateBody } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
+import { withPort } from '../federation/wan-node.ts'
 import { memberBody } from '../rpc/member-body.ts'
 import { requireSomeRead } from './acl.ts'
 import { jsonBody } from './json-body.ts'
@@ -55,7 +56,7 @@ export function clusterRoutes(api: ConsulContext, { node }: ConsulTarget): Consu
     read('/v1/status/leader', true, async () => (await api.servers()).leader),
     read('/v1/status/peers', true, async () => (await api.servers()).peers),
     read('/v1/catalog/datacenters', false, () => api.datacenters()),
-    read('/v1/coordinate/datacenters', false, () => []),
+    read('/v1/coordinate/datacenters', false, () => wanCoordinates(api.wan())),
     read('/v1/agent/members', false, (request) =>
       (booleanParam(request, 'wan') ? (api.wan()?.members() ?? []) : node.members())
         .filter(({ name }) => request.permissions.allows('node', name, 'read'))
@@ -69,7 +70,7 @@ export function clusterRoutes(api: ConsulContext, { node }: ConsulTarget): Consu
       handle: (request) => coordinates(request, [requireRest(request, 'node name')]),
     },
     { methods: ['PUT'], path: '/v1/agent/join/', handle: (request) => join(request, node, api) },
-    { methods: ['PUT'], path: '/v1/agent/force-leave/', handle: (request) => forceLeave(request, node) },
+    { methods: ['PUT'], path: '/v1/agent/force-leave/', handle: (request) => forceLeave(request, node, api) },
     {
       methods: ['GET', 'POST', 'PUT', 'DELETE'],
       path: '/v1/operator/keyring',
@@ -78,17 +79,37 @@ export function clusterRoutes(api: ConsulContext, { node }: ConsulTarget): Consu
   ]
 }
 
+function poolOf(request: ConsulRequest, node: HearsayNode, api: ConsulContext): HearsayNode {
+  const pool = booleanParam(request, 'wan') ? api.wan() : node
+  if (pool === undefined) throw new ConsulError(500, 'This agent is not a gateway, so it has no WAN pool')
+  return pool
+}
+
+function wanCoordinates(wan: HearsayNode | undefined): object[] {
+  const datacenters = new Map<string, object[]>()
+  for (const { name: Node, tags } of wan?.members() ?? []) {
+    const coordinate = wan?.coordinate(Node)
+    if (coordinate === undefined || tags['dc'] === undefined) continue
+    const others = datacenters.get(tags['dc']) ?? []
+    datacenters.set(tags['dc'], [...others, { Node, Segment: '', Coord: coordinateBody(coordinate) }])
+  }
+  return [...datacenters.keys()]
+    .sort()
+    .map((name) => ({ Datacenter: name, AreaID: 'wan', Coordinates: datacenters.get(name) }))
+}
+
 async function join(request: ConsulRequest, node: HearsayNode, api: ConsulContext): Promise<ConsulResponse> {
   request.permissions.require('agent', node.name, 'write')
-  const pool = booleanParam(request, 'wan') ? api.wan() : node
-  if (pool === undefined) throw new ConsulError(500, 'This agent is not a gateway, so it has no WAN pool to join')
-  const { joined, failed } = await pool.join(requireRest(request, 'address'))
+  const pool = poolOf(request, node, api)
+  const address = requireRest(request, 'address')
+  const { joined, failed } = await pool.join(pool === node ? address : withPort(address))
   if (joined.length > 0) return {}
   throw new ConsulError(500, failed.map(({ address, reason }) => `Failed to join ${address}: ${reason}`).join('\n'))
 }
 
-async function forceLeave(request: ConsulRequest, node: HearsayNode): Promise<ConsulResponse> {
+async function forceLeave(request: ConsulRequest, lan: HearsayNode, api: ConsulContext): Promise<ConsulResponse> {
   request.permissions.require('operator', '', 'write')
+  const node = poolOf(request, lan, api)
   const name = requireRest(request, 'node name')
   if (node.member(name) === undefined) throw new ConsulError(500, `agent: No node found with name '${name}'`)
   await node.remove(name, { prune: request.query.has('prune'), force: true })

@@ -22,5 +22,5 @@ export interface ConsulContext {
   /** The datacenters that federation knows, nearest first. */
   datacenters: () => readonly string[] | Promise<readonly string[]>
   /** The WAN pool of a gateway. */
-  wan: () => Pick<HearsayNode, 'members' | 'join'> | undefined
+  wan: () => HearsayNode | undefined
 }

@@ -1,4 +1,5 @@
 import type { BroadcastStats, MemberStatus, MessageTotals, NodeStats } from 'hearsay'
+import { FEDERATION_FAMILIES } from '../federation/metrics.ts'
 import type { MetricFamily, Labels, MetricsSnapshot, HistogramFamily } from './family.ts'
 import { viewDigest } from './view-digest.ts'
 
@@ -127,6 +128,7 @@ export const FAMILIES: readonly MetricFamily[] = [
   gauge('store_divergent_peers', 'Peers whose replica differed at the last comparison, by store.', ({ stores }) =>
     stores.map(({ name, divergent }) => [{ store: name }, divergent.length]),
   ),
+  ...FEDERATION_FAMILIES,
 ]
 
 /** The agent's histograms. */

@@ -1,4 +1,5 @@
 import type { DurationStats, Member, NodeStats, Partition, StoreInfo } from 'hearsay'
+import type { FederationStats } from 'hearsay/plugins'
 import type { DnsStats } from '../dns/dns-server.ts'
 import type { RequestTimes } from './request-times.ts'
 import type { StateChanges } from './state-changes.ts'
@@ -6,7 +7,7 @@ import type { StateChanges } from './state-changes.ts'
 /** The agent's state at the time of a scrape. */
 export interface MetricsSnapshot {
   readonly version: string
-  readonly stats: NodeStats
+  readonly stats: NodeStats & { readonly federation?: FederationStats }
   readonly members: readonly Member[]
   readonly stores: readonly StoreInfo[]
   readonly partition: Partition | undefined

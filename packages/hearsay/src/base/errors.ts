@@ -28,6 +28,7 @@ export type HearsayErrorCode =
   | 'ERR_NO_ADVERTISE'
   | 'ERR_NO_HANDLER'
   | 'ERR_NO_SUCH_CHECK'
+  | 'ERR_NO_SUCH_DATACENTER'
   | 'ERR_NO_SUCH_FILE'
   | 'ERR_NO_SUCH_KEY'
   | 'ERR_NO_SUCH_LEASE'

@@ -17,7 +17,7 @@ import {
   TopK,
 } from '../index.ts'
 import { virtualNetwork } from '../testing/index.ts'
-import { cache, catalog, endpointState, gossipsub, relay, rumor, ring, singleton } from './index.ts'
+import { cache, catalog, endpointState, federation, gossipsub, relay, rumor, ring, singleton } from './index.ts'
 
 /** A valid value of a parameter, and values that must be rejected. */
 interface Parameter {
@@ -196,6 +196,17 @@ const OWNERSHIP = {
 }
 
 /** The parameters of every public method that has any, by handle. The tests of topics cover their methods. */
+const gateway = await net.createNode({ plugins: [federation({ wan: await net.createNode({ profile: 'wan' }) })] })
+gateway.federation.handle('echo', (payload) => payload)
+const DATACENTER = required(text('dc1', '', 'DC 1'))
+const FEDERATED = {
+  datacenter: text('dc1', ''),
+  failover: { valid: 1, invalid: [...except('number'), -1, 0.5, Number.NaN] },
+  tags: STRINGS,
+  passing: FLAG,
+  signal: SIGNAL,
+}
+
 const API: readonly (readonly [string, object, Readonly<Record<string, readonly Parameter[]>>])[] = [
   [
     'node',
@@ -425,6 +436,19 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
       deregisterNode: [name('rds')],
       announceRestart: [],
       ready: [WAIT],
+    },
+  ],
+  [
+    'federation',
+    gateway.federation,
+    {
+      datacenters: [WAIT],
+      discover: [name('web'), options({ ...FEDERATED, timeoutMs: DURATION })],
+      watch: [name('web'), options(FEDERATED)],
+      imports: [ABORTABLE],
+      replica: [DATACENTER, name('web'), WAIT],
+      request: [DATACENTER, name('echo'), PAYLOAD, options({ signal: SIGNAL, timeoutMs: DURATION, idempotent: FLAG })],
+      handle: [name('method'), required(CALLBACK)],
     },
   ],
   ['rumor', a.rumor, { publish: [required(PAYLOAD), ABORTABLE], messages: [options(STREAM)] }],

@@ -51,6 +51,23 @@ export {
   type VersionedValue,
 } from './endpoint-state/index.ts'
 export {
+  federation,
+  type Datacenter,
+  type DatacenterImport,
+  type DatacenterState,
+  type FederatedInstances,
+  type FederatedQuery,
+  type Federation,
+  type FederationApi,
+  type FederationCallOptions,
+  type FederationHandler,
+  type FederationOptions,
+  type FederationRequestOptions,
+  type FederationStats,
+  type ServiceReplica,
+  type WanNode,
+} from './federation/index.ts'
+export {
   gossipsub,
   type Gossipsub,
   type GossipsubApi,

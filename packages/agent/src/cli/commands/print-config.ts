@@ -49,9 +49,9 @@ function redact(key: string, value: SettingValue, options: AgentOptions): unknow
   const { handlers = [], tags = {} } = options
   if (key === 'services' || key === 'checks') return options[key]?.map(({ id, name }) => id ?? name) // checks hold secrets
   if (key === 'acl') return { ...options.acl, tokens: Object.keys(options.acl?.tokens ?? {}) }
-  if (key === 'key') return HIDDEN
+  if (key === 'key' || key === 'wanKey') return HIDDEN
   if (key === 'tags') return redactTags(tags)
-  if (key === 'join') return (value as readonly string[]).map(redactSeed)
+  if (key === 'join' || key === 'wanJoin') return (value as readonly string[]).map(redactSeed)
   if (key === 'handlers') return handlers.map((handler) => ({ ...handler, run: redactCommand(handler.run) }))
   return value
 }

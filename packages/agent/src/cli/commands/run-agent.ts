@@ -49,7 +49,7 @@ async function configure(
     const options = { ...agentOptions(settings), dns: readDns(settings) } // unlike in createAgent(), on by default
     const logger = openLog(logOptions(settings))
     for (const warning of warnings) logger.warn({}, warning)
-    if (collected['key'] !== undefined) hideKeyFlag(logger)
+    if ((collected['key'] ?? collected['wanKey']) !== undefined) hideKeyFlag(logger)
     return { options: { ...options, logger, reload: (node, target) => config.reload(node, logger, target) }, logger }
   } catch (error) {
     if (error instanceof ConfigError) throw new CliError(EXIT.usage, error.message, { cause: error })

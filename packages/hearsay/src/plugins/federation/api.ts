@@ -1,12 +1,9 @@
 import type { BaseNode } from '../../node/base-node.ts'
-import type { ServiceInstance } from '../catalog/api.ts'
+import type { CatalogView, ServiceInstance } from '../catalog/api.ts'
 import type { RequestContext, RpcApi } from '../rpc/api.ts'
-import type { SerfApi } from '../serf/serf-api.ts'
 
 /** A node of the WAN pool, as `createNode({ profile: 'wan' })` returns it. */
-export type WanNode = RpcApi &
-  Pick<SerfApi, 'rtt'> &
-  Pick<BaseNode, 'name' | 'tags' | 'setTags' | 'members' | 'seedsTried' | 'isClosed'>
+export type WanNode = RpcApi & Pick<BaseNode, 'name' | 'tags' | 'setTags' | 'members' | 'seedsTried' | 'isClosed'>
 
 /** Options for the `federation` plugin. */
 export interface FederationOptions {
@@ -40,7 +37,7 @@ export interface Datacenter {
   readonly state: DatacenterState
   /** The time since the copy was last confirmed, in milliseconds. Undefined while `syncing`. */
   readonly ageMs: number | undefined
-  /** The estimated round-trip time between the gateways, in milliseconds. Undefined until it has been measured. */
+  /** The round-trip time between the gateways, in milliseconds. Undefined until it has been measured. */
   readonly rttMs: number | undefined
   /** The names of its live gateways in the WAN pool. */
   readonly gateways: readonly string[]
@@ -78,8 +75,19 @@ export interface FederatedInstances {
   readonly instances: readonly ServiceInstance[]
   /** The time since that datacenter last confirmed them, in milliseconds. 0 for the local datacenter. */
   readonly ageMs: number
-  /** The datacenters that were skipped because their copy is `syncing` or `expired`. */
+  /**
+   * The datacenters that were skipped because their copy is `syncing` or `expired`. It holds the local datacenter if none
+   * of its gateways could list the others.
+   */
   readonly unavailable: readonly string[]
+}
+
+/** This node's copy of one replicated service of another datacenter. */
+export interface ServiceReplica {
+  /** A catalog that holds only that service. It is emptied when the copy expires. */
+  readonly view: CatalogView
+  /** Returns the copy's age in milliseconds, or undefined once it has expired or the service is no longer replicated. */
+  ageMs(): number | undefined
 }
 
 /** Limits the wait of a call. */
@@ -126,7 +134,7 @@ export interface Federation {
    * expires, it yields no instances and lists the datacenter as `unavailable`. A slow consumer skips to the latest result.
    * The iterator ends when the signal aborts or the node closes.
    *
-   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`. The iterator throws `ERR_BUSY`.
+   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */
   watch(name: string, options?: FederatedQuery): AsyncIterableIterator<FederatedInstances>
   /**
@@ -137,6 +145,14 @@ export interface Federation {
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */
   imports(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterableIterator<readonly DatacenterImport[]>
+  /**
+   * Returns the copy of a replicated service, with the indexes that blocking queries need, or undefined if the gateways
+   * have no such copy. It causes no traffic between datacenters. The copy is kept up to date until `signal` aborts, and
+   * for a minute after that.
+   *
+   * @throws {HearsayError} `ERR_UNAVAILABLE` after the timeout; `ERR_BUSY`; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   */
+  replica(datacenter: string, name: string, options?: FederationCallOptions): Promise<ServiceReplica | undefined>
   /**
    * Calls a method on one of the gateways of a datacenter. If a gateway is down or does not respond, another one is tried,
    * unless the request may already have run and is not `idempotent`.

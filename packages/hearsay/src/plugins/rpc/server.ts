@@ -193,7 +193,7 @@ function responseBytes(result: unknown = ''): Uint8Array {
 }
 
 /** Accepts anything, because a handler can throw anything. */
-function describeError(error: unknown): { code: string; message: string } {
+export function describeError(error: unknown): { code: string; message: string } {
   const code = propertyOf(error, 'code')
   const message = typeof error === 'string' ? error : propertyOf(error, 'message')
   const hasCode = (typeof code === 'string' && code !== '') || typeof code === 'number'

@@ -1,0 +1,69 @@
+import type { HearsayNode } from 'hearsay'
+import type { CatalogView, Federation } from 'hearsay/plugins'
+import type { AgentAccess } from '../access/agent-access.ts'
+import type { ConsulApi } from '../consul/consul-api.ts'
+import { isConsistentRead } from '../consul/query.ts'
+import type { ConsulRequest, ConsulResponse } from '../consul/route.ts'
+import { routeOf } from '../consul/router.ts'
+import type { AgentNode } from '../options.ts'
+import { forward, serveForwarded, toConsulError } from './forwarding.ts'
+
+/** The routes that the copy of a replicated service can answer. */
+const SERVICE_PATHS: ReadonlySet<string> = new Set([
+  '/v1/health/service/',
+  '/v1/health/checks/',
+  '/v1/catalog/service/',
+])
+
+/** Adds `?dc=`, the list of datacenters and the WAN pool to the Consul-compatible API. */
+export function attachFederation(
+  node: AgentNode,
+  wan: HearsayNode | undefined,
+  consul: ConsulApi,
+  access: AgentAccess,
+): void {
+  const { federation } = node
+  const views = new WeakMap<ConsulRequest, CatalogView>()
+  const { viewOf } = consul.catalog
+  consul.catalog.viewOf = (request, dependency) => views.get(request) ?? viewOf(request, dependency)
+  consul.wan = () => wan
+  consul.datacenters = async () => {
+    const datacenters = await federation.datacenters().catch((error: unknown) => Promise.reject(toConsulError(error)))
+    return datacenters.map(({ name }) => name)
+  }
+  consul.router.forward = async (datacenter, request) => {
+    const match = consul.router.match(request.url)
+    const route = match && routeOf(match, request.method)
+    if (route === undefined || !SERVICE_PATHS.has(route.path) || isConsistentRead(request))
+      return forward(federation, datacenter, request)
+    return readService(federation, datacenter, request, (view) => {
+      views.set(request, view)
+      return route.handle(request)
+    })
+  }
+  if (wan !== undefined) serveForwarded(federation, node.catalog.view.datacenter, consul, access)
+}
+
+/** Answers from the local copy if the service is replicated, and otherwise forwards the request. */
+async function readService(
+  federation: Federation,
+  datacenter: string,
+  request: ConsulRequest,
+  read: (view: CatalogView) => ConsulResponse | Promise<ConsulResponse>,
+): Promise<ConsulResponse> {
+  const done = new AbortController()
+  try {
+    const replica = await federation.replica(datacenter, request.rest, { signal: done.signal }).catch(() => undefined)
+    if (replica === undefined) return await forward(federation, datacenter, request)
+    const response = await read(replica.view)
+    const ageMs = replica.ageMs()
+    if (ageMs !== undefined)
+      return { ...response, headers: { ...response.headers, 'X-Consul-LastContact': String(Math.ceil(ageMs)) } }
+  } finally {
+    done.abort()
+  }
+  // The copy went away during the wait. Only the datacenter itself can say whether the service has gone too.
+  const query = new URLSearchParams(request.query)
+  query.delete('index')
+  return forward(federation, datacenter, { ...request, query, url: `${request.url.split('?', 1)[0]}?${query}` })
+}

@@ -1,0 +1,106 @@
+import { hostname } from 'node:os'
+import { join } from 'node:path'
+import { createNode, HearsayError, type HearsayNode, type Logger, type NodeOptions } from 'hearsay'
+import { checkOptions, checkOptionTypes } from 'hearsay/internal'
+import { catalog, federation } from 'hearsay/plugins'
+
+/** The node that a gateway runs in the WAN pool. An address without a port gets 8302. */
+export interface WanOptions extends Pick<NodeOptions, 'advertise' | 'join' | 'key'> {
+  /** The `host:port` to listen on, for UDP and TCP. An address other than loopback needs a `key`. */
+  readonly bind: string
+}
+
+/** How an agent uses other datacenters, whether or not it is a gateway. */
+export interface AgentFederationOptions {
+  /** How long a copy of another datacenter's services is used without contact, in milliseconds. Default: 300000. */
+  readonly expireAfterMs?: number | undefined
+  /**
+   * Where DNS looks for a service that has no healthy instance here: in this many of the nearest datacenters, or in those
+   * that are named. Default: 0.
+   */
+  readonly dnsFailover?: number | readonly string[] | undefined
+}
+
+/** The options of an agent that concern federation. */
+export interface FederationSettings extends Pick<NodeOptions, 'name' | 'signal'> {
+  readonly wan?: WanOptions | undefined
+  readonly federation?: AgentFederationOptions | undefined
+  readonly datacenter?: string | undefined
+  readonly dataDir?: string | undefined
+  readonly insecureGossip?: boolean | undefined
+}
+
+/** Validates the options without binding a port. @throws {HearsayError} */
+export function checkFederation(settings: FederationSettings): void {
+  const { wan, federation: options = {}, datacenter } = settings
+  checkOptionTypes({ wan, federation: options }, { wan: ['object'], federation: ['object'] })
+  checkOptionTypes(options, { expireAfterMs: ['number'], dnsFailover: ['number', 'array'] })
+  const { expireAfterMs, dnsFailover = 0 } = options
+  federation({ expireAfterMs })
+  for (const name of [datacenter, ...(typeof dnsFailover === 'number' ? [] : dnsFailover)])
+    catalog({ datacenter: name })
+  if (typeof dnsFailover === 'number' && !(Number.isInteger(dnsFailover) && dnsFailover >= 0))
+    throw new HearsayError(
+      'ERR_BAD_OPTION',
+      `dnsFailover is ${dnsFailover}, but must be a whole number or a list of names`,
+    )
+  if (wan === undefined) return
+  try {
+    checkOptions(wanNodeOptions(wan, settings))
+  } catch (error) {
+    throw inWanPool(error)
+  }
+}
+
+/** Starts the WAN node, if the agent is a gateway. */
+export async function startWanNode(settings: FederationSettings, log: Logger): Promise<HearsayNode | undefined> {
+  if (settings.wan === undefined) return undefined
+  const level = (name: keyof Logger) => (fields: object, message: string) =>
+    log[name]({ ...fields, pool: 'wan' }, message)
+  const logger = { debug: level('debug'), info: level('info'), warn: level('warn'), error: level('error') }
+  const node = await createNode({ ...wanNodeOptions(settings.wan, settings), logger }).catch((error: unknown) => {
+    throw inWanPool(error)
+  })
+  for (const type of ['join', 'leave', 'fail'] as const)
+    node.on(type, ({ name, address }) => logger.info({ member: name, address }, `gateway ${type}`))
+  return node
+}
+
+function wanNodeOptions(wan: WanOptions, settings: FederationSettings): NodeOptions {
+  const types = {
+    bind: ['string'],
+    advertise: ['string'],
+    join: ['string', 'array'],
+    key: ['string', 'array', 'object'],
+  } as const
+  checkOptionTypes(wan, types)
+  if (!wan.bind) throw new HearsayError('ERR_BAD_OPTION', 'a gateway needs an address: set wanBind (wan.bind)')
+  const { datacenter = 'dc1', dataDir, insecureGossip, signal } = settings
+  const bind = withPort(wan.bind)
+  const { name = `${hostname()}-${bind.slice(bind.lastIndexOf(':') + 1)}` } = settings
+  return {
+    name: `${name}.${datacenter}`,
+    bind,
+    advertise: wan.advertise,
+    join: [wan.join ?? []].flat().map(withPort),
+    key: wan.key,
+    profile: 'wan',
+    label: 'wan', // keeps a mistyped seed from merging the WAN pool with a LAN pool
+    broadcasts: false,
+    ...(dataDir !== undefined && { snapshot: join(dataDir, '.wan-snapshot'), rejoin: true }),
+    insecure: insecureGossip,
+    portCount: 1,
+    signal,
+  }
+}
+
+/** Adds the default port of the WAN pool to a host name, an IPv4 address or a bracketed IPv6 address. */
+export function withPort(address: string): string {
+  return /^[^:]+$|\]$/.test(address) ? `${address}:8302` : address
+}
+
+function inWanPool(error: unknown): unknown {
+  if (!(error instanceof HearsayError)) return error
+  const message = `WAN pool: ${error.message.replace('set key,', 'set wanKey (wan.key),')}`
+  return new HearsayError(error.code, message, { cause: error })
+}

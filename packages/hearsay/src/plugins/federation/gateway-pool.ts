@@ -1,0 +1,219 @@
+import { errorMessage, HearsayError, type HearsayErrorCode } from '../../base/errors.ts'
+import { hashText } from '../../base/text-hash.ts'
+import type { Host } from '../../host/host.ts'
+import { RemoteError, type RpcApi } from '../rpc/api.ts'
+import { METHODS } from './wire.ts'
+
+/** A gateway that has been silent for this long while a response is due gets a ping, and must answer it in time. */
+const SILENCE_MS = 1000
+const PING_TIMEOUT_MS = 3000
+/** After a ping has timed out, calls skip the gateway for this long, instead of waiting for it again. */
+const SKIP_MS = 6000
+/** The limits on this node's waiting requests to one datacenter. Long polls are bounded by the number of copies. */
+const MAX_CALLS = 2048
+const MAX_CALL_BYTES = 32 * 1024 * 1024
+const MAX_IDLE_LINKS = 4096
+
+/** The codes with which a gateway declines a request that has not run. */
+const REFUSALS = [
+  'ERR_UNAVAILABLE',
+  'ERR_NOT_CAUGHT_UP',
+  'ERR_NO_SUCH_DATACENTER',
+  'ERR_BUSY',
+  'ERR_NO_HANDLER',
+] as const
+/** The codes of rpc for a request that was not sent, or did not run. */
+const UNSENT = ['ERR_UNAVAILABLE', 'ERR_NO_SUCH_MEMBER', 'ERR_UNSUPPORTED', 'ERR_NO_HANDLER', 'ERR_BUSY']
+
+/** Options for {@link GatewayPool.call}. */
+export interface CallOptions {
+  readonly timeoutMs: number
+  readonly idempotent: boolean
+  readonly signal?: AbortSignal | undefined
+  /** For a long poll: how long the gateway may wait before it responds. */
+  readonly waitMs?: number
+  /** The gateway to try first, and the one to try last. */
+  readonly prefer?: string | undefined
+  readonly avoid?: string | undefined
+}
+
+/** A response, and the gateway that sent it. */
+export interface Reply {
+  readonly payload: Uint8Array
+  readonly gateway: string
+  /** When the request was sent to that gateway, by `host.elapsed()`. */
+  readonly sentAt: number
+}
+
+/** What this node knows about one gateway. */
+interface Link {
+  readonly name: string
+  readonly calls: Set<AbortController>
+  heardAt: number
+  /** When its last ping timed out, unless it has responded since. */
+  failedAt: number | undefined
+  ping: Promise<void> | undefined
+}
+
+/** Calls the gateways of one pool. It detects those that have stopped responding, and tries others when that is safe. */
+export class GatewayPool {
+  failures = 0
+  readonly #host: Host
+  readonly #node: RpcApi & { readonly name: string }
+  readonly #gatewaysOf: (datacenter: string) => readonly string[]
+  readonly #links = new Map<string, Link>()
+  readonly #loads = new Map<string, { calls: number; bytes: number }>()
+
+  /** @param gatewaysOf - Returns the live gateways that lead to a datacenter, or throws the reason why there are none. */
+  constructor(
+    host: Host,
+    node: RpcApi & { readonly name: string },
+    gatewaysOf: (datacenter: string) => readonly string[],
+  ) {
+    this.#host = host
+    this.#node = node
+    this.#gatewaysOf = gatewaysOf
+  }
+
+  get pending(): number {
+    return [...this.#links.values()].reduce((sum, { calls }) => sum + calls.size, 0)
+  }
+
+  /** Tries each gateway at most once. @throws {HearsayError} The errors of `federation.request()`. */
+  async call(datacenter: string, method: string, payload: Uint8Array, options: CallOptions): Promise<Reply> {
+    if (options.waitMs !== undefined) return this.#tryEach(datacenter, method, payload, options)
+    const load = this.#loads.get(datacenter) ?? { calls: 0, bytes: 0 }
+    if (load.calls >= MAX_CALLS || load.bytes + payload.length > MAX_CALL_BYTES)
+      throw new HearsayError('ERR_BUSY', `too many requests are waiting for datacenter "${datacenter}": retry later`)
+    this.#loads.set(datacenter, load)
+    load.calls++
+    load.bytes += payload.length
+    try {
+      return await this.#tryEach(datacenter, method, payload, options)
+    } finally {
+      load.bytes -= payload.length
+      if (--load.calls === 0) this.#loads.delete(datacenter)
+    }
+  }
+
+  async #tryEach(datacenter: string, method: string, payload: Uint8Array, options: CallOptions): Promise<Reply> {
+    const deadline = this.#host.now() + options.timeoutMs
+    let failure = new HearsayError('ERR_UNAVAILABLE', `no gateway to datacenter "${datacenter}" is responding`)
+    for (const link of this.#ordered(datacenter, options)) {
+      if (link.failedAt !== undefined && this.#host.now() - link.failedAt < SKIP_MS) {
+        void this.#ping(link)
+        continue
+      }
+      try {
+        return await this.#send(link, method, payload, { ...options, timeoutMs: deadline - this.#host.now() })
+      } catch (error) {
+        const { code } = error as HearsayError
+        const isRefusal = REFUSALS.some((refusal) => refusal === code)
+        if (!isRefusal && !(code === 'ERR_MEMBER_LOST' && options.idempotent)) throw error
+        // A gateway that does not know the datacenter must not hide that another one does.
+        if (code !== 'ERR_NO_SUCH_DATACENTER' || failure.cause === undefined) failure = error as HearsayError
+      }
+    }
+    throw failure
+  }
+
+  /** Spreads the callers over the gateways, and keeps each caller with the same one. */
+  #ordered(datacenter: string, { prefer = this.#node.name, avoid }: CallOptions): Link[] {
+    const rank = ({ name, failedAt }: Link): number =>
+      failedAt !== undefined ? 3 : name === avoid ? 2 : name === prefer ? 0 : 1
+    const hash = ({ name }: Link): number => hashText(`${name}/${this.#node.name}`)
+    if (this.#links.size > MAX_IDLE_LINKS)
+      for (const [name, { calls }] of this.#links) if (calls.size === 0) this.#links.delete(name)
+    const links = this.#gatewaysOf(datacenter).map((name) => {
+      const link = this.#links.get(name) ?? {
+        name,
+        calls: new Set(),
+        heardAt: -Infinity,
+        failedAt: undefined,
+        ping: undefined,
+      }
+      this.#links.set(name, link)
+      return link
+    })
+    return links.sort((a, b) => rank(a) - rank(b) || hash(a) - hash(b))
+  }
+
+  async #send(link: Link, method: string, payload: Uint8Array, options: CallOptions): Promise<Reply> {
+    const { signal, waitMs = 0, idempotent } = options
+    const controller = new AbortController()
+    const stop = (code: HearsayErrorCode, message: string): void => controller.abort(new HearsayError(code, message))
+    const onAbort = (): void => stop('ERR_ABORTED', 'the request was aborted')
+    const watch = (): void => {
+      void this.#ping(link)
+      cancelWatch = this.#host.schedule(SILENCE_MS, watch)
+    }
+    let cancelWatch = this.#host.schedule(Math.ceil(waitMs) + SILENCE_MS, watch)
+    const timeoutMs = Math.max(1, Math.ceil(options.timeoutMs))
+    const cancelTimeout = this.#host.schedule(timeoutMs, () =>
+      stop('ERR_TIMEOUT', `gateway ${link.name} did not respond in time; the request may or may not have run`),
+    )
+    if (signal?.aborted === true) onAbort()
+    signal?.addEventListener('abort', onAbort)
+    link.calls.add(controller)
+    let isSent = false
+    try {
+      // A write that reaches a frozen gateway cannot be sent to another one, so it follows a sign of life.
+      if (!idempotent) await Promise.race([this.#ping(link), aborted(controller.signal)])
+      controller.signal.throwIfAborted()
+      isSent = true
+      const sentAt = this.#host.elapsed()
+      const limits = { signal: controller.signal, timeoutMs: Math.min(timeoutMs + SILENCE_MS, 0x7fffffff) }
+      const response = await this.#node.request(link.name, method, payload, limits)
+      this.#onHeard(link)
+      return { payload: response, gateway: link.name, sentAt }
+    } catch (error) {
+      if (error instanceof RemoteError) this.#onHeard(link)
+      throw toFailure(controller.signal.aborted ? controller.signal.reason : error, link.name, isSent)
+    } finally {
+      cancelWatch()
+      cancelTimeout()
+      signal?.removeEventListener('abort', onAbort)
+      link.calls.delete(controller)
+    }
+  }
+
+  /** Interrupts the calls to a gateway if it has been silent and does not answer a ping. */
+  #ping(link: Link): Promise<void> | undefined {
+    if (this.#host.now() - link.heardAt < SILENCE_MS) return undefined
+    link.ping ??= this.#node
+      .request(link.name, METHODS.ping, '', { timeoutMs: PING_TIMEOUT_MS })
+      .then(
+        () => this.#onHeard(link),
+        (error: HearsayError) => {
+          if (error.code !== 'ERR_TIMEOUT' || this.#host.now() - link.heardAt < PING_TIMEOUT_MS) return
+          if (link.failedAt === undefined) this.failures++
+          link.failedAt = this.#host.now()
+          for (const call of link.calls) call.abort(new HearsayError('ERR_MEMBER_LOST', 'it has stopped responding'))
+        },
+      )
+      .finally(() => (link.ping = undefined))
+    return link.ping
+  }
+
+  #onHeard(link: Link): void {
+    link.heardAt = this.#host.now()
+    link.failedAt = undefined
+  }
+}
+
+function aborted(signal: AbortSignal): Promise<unknown> {
+  return new Promise((resolve) => (signal.aborted ? resolve(0) : signal.addEventListener('abort', resolve)))
+}
+
+/** Returns an error whose code tells whether the request may have run. */
+function toFailure(cause: unknown, gateway: string, isSent: boolean): HearsayError {
+  const { code } = cause as HearsayError
+  if (cause instanceof RemoteError) {
+    const known = [...REFUSALS, 'ERR_TIMEOUT' as const].find((refusal) => refusal === code)
+    return new HearsayError(known ?? 'ERR_MEMBER_LOST', cause.message, { cause })
+  }
+  if (code === 'ERR_ABORTED' || code === 'ERR_TIMEOUT' || code === 'ERR_CLOSED') return cause as HearsayError
+  if (!isSent || UNSENT.includes(code))
+    return new HearsayError('ERR_UNAVAILABLE', `gateway ${gateway} is unavailable: ${errorMessage(cause)}`, { cause })
+  return new HearsayError('ERR_MEMBER_LOST', `gateway ${gateway} was lost: ${errorMessage(cause)}`, { cause })
+}

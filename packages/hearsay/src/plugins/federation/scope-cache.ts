@@ -1,0 +1,60 @@
+import { HearsayError } from '../../base/errors.ts'
+import type { Host } from '../../host/host.ts'
+import { keyOf, type Scope } from './wire.ts'
+
+const MAX_SCOPES = 4096
+/** How long an unused item is kept, and how long when the cache is full. Both exceed the length of a long poll. */
+const IDLE_MS = 60_000
+const IDLE_WHEN_FULL_MS = 10_000
+
+/** Holds one item per scope, for as long as it is used. */
+export class ScopeCache<T extends { close(): void }> {
+  readonly #host: Host
+  readonly #items = new Map<string, { readonly item: T; usedAt: number }>()
+
+  constructor(host: Host) {
+    this.#host = host
+  }
+
+  get size(): number {
+    return this.#items.size
+  }
+
+  /**
+   * Returns the item of a scope, and counts that as a use.
+   * @throws {HearsayError} `ERR_BUSY` if the cache is full, unless the scope is that of all replicated services.
+   */
+  get(scope: Scope, create: () => T): T {
+    const key = keyOf(scope)
+    let held = this.#items.get(key)
+    if (held === undefined) {
+      if (this.size >= MAX_SCOPES && scope.service !== '')
+        throw new HearsayError('ERR_BUSY', `${MAX_SCOPES} services of other datacenters are in use: retry later`)
+      held = { item: create(), usedAt: 0 }
+      this.#items.set(key, held)
+    }
+    held.usedAt = this.#host.now()
+    return held.item
+  }
+
+  delete(scope: Scope): void {
+    this.#items.get(keyOf(scope))?.item.close()
+    this.#items.delete(keyOf(scope))
+  }
+
+  /** Closes the items that are no longer used, and returns the others. */
+  sweep(): T[] {
+    const oldest = this.#host.now() - (this.size >= MAX_SCOPES ? IDLE_WHEN_FULL_MS : IDLE_MS)
+    for (const [key, { item, usedAt }] of this.#items) {
+      if (usedAt >= oldest) continue
+      item.close()
+      this.#items.delete(key)
+    }
+    return [...this.#items.values()].map(({ item }) => item)
+  }
+
+  close(): void {
+    for (const { item } of this.#items.values()) item.close()
+    this.#items.clear()
+  }
+}
