@@ -86,6 +86,9 @@ export class Cluster implements AsyncDisposable {
     this.#processes[victim]?.signal(signal)
     const ms = await waitUntil(`${this.name} drops the failed instances`, isGone, { everyMs: 50 })
     await this.#processes[victim]?.kill()
+    // Consul would restore its TTL checks as critical. It must keep its node id.
+    for (const saved of ['services', 'checks'])
+      rmSync(join(this.#folder, `n${victim}`, saved), { recursive: true, force: true })
     await this.#startAgent(victim)
     await this.register()
     return ms

@@ -116,7 +116,7 @@ export class Agent implements AsyncDisposable {
     })
     this.#addConsulRoutes(this.#servers.consul)
     this.#kv = new AgentKv(node, this.#stores, this.strongStore, this.#servers.consul)
-    if (options.logger !== undefined || this.#servers.rpc !== undefined) logEvents(node, log, this.#stopLog.signal)
+    logEvents(node, log, this.#stopLog.signal)
     void this.#closeWithNode()
   }
 
