@@ -4,6 +4,7 @@ import { errorMessage } from 'hearsay/internal/base'
 import { withPort } from '../federation/wan-node.ts'
 import { memberBody } from '../rpc/member-body.ts'
 import { requireSomeRead } from './acl.ts'
+import type { IndexSource } from './blocking.ts'
 import { jsonBody } from './json-body.ts'
 import { booleanParam, requireRest } from './query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from './route.ts'
@@ -12,6 +13,7 @@ import type { ConsulContext, ConsulTarget } from './target.ts'
 /** The release of Consul whose API is emulated. Clients choose features by it. */
 export const CONSUL_VERSION = '1.17.0'
 
+const UNCHANGING: IndexSource = { index: () => 1, subscribe: () => () => {} }
 const MEMBER_STATUS = { alive: 1, suspect: 1, leaving: 2, left: 3, failed: 4 } as const
 
 /** Converts a member to Consul's format. `consul members` fills its columns from the added tags. */
@@ -43,7 +45,7 @@ export function clusterRoutes(api: ConsulContext, { node }: ConsulTarget): Consu
   const coordinates = (request: ConsulRequest, names: readonly string[]): Promise<ConsulResponse> => {
     requireSomeRead(request.permissions, 'node')
     // Coordinates change with every probe, so a blocking query returns the latest ones at its timeout.
-    return api.blocking.run(request, { index: () => 1, subscribe: () => () => {} }, () => {
+    return api.blocking.run(request, UNCHANGING, () => {
       const json = names.flatMap((Node) => {
         const coordinate = request.permissions.allows('node', Node, 'read') ? node.coordinate(Node) : undefined
         return coordinate === undefined ? [] : [{ Node, Segment: '', Coord: coordinateBody(coordinate) }]
@@ -68,6 +70,14 @@ export function clusterRoutes(api: ConsulContext, { node }: ConsulTarget): Consu
       path: '/v1/coordinate/node/',
       isForwarded: true,
       handle: (request) => coordinates(request, [requireRest(request, 'node name')]),
+    },
+    {
+      methods: ['GET'],
+      path: '/v1/query', // there are no prepared queries
+      handle: (request) => {
+        requireSomeRead(request.permissions, 'service')
+        return api.blocking.run(request, UNCHANGING, () => ({ json: [] }))
+      },
     },
     { methods: ['PUT'], path: '/v1/agent/join/', handle: (request) => join(request, node, api) },
     { methods: ['PUT'], path: '/v1/agent/force-leave/', handle: (request) => forceLeave(request, node, api) },

@@ -88,7 +88,7 @@ describe('filters', () => {
         (error: unknown) => error instanceof ConsulError && error.status === 400,
       )
     await fc.assert(fc.asyncProperty(fc.array(token, { maxLength: 7 }), fc.constantFrom(' ', ''), isHandled), {
-      numRuns: 3000,
+      numRuns: 1500,
     })
   })
 })

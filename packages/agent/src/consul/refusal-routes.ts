@@ -37,7 +37,6 @@ export function refusalRoutes(): ConsulRoute[] {
   const missing = (feature: string): string => `hearsay does not implement Consul's ${feature}`
   return [
     { methods: ['GET'], path: '/', handle: () => ({ body: 'Consul Agent API, served by hearsay' }) },
-    { methods: ['GET'], path: '/v1/query', handle: () => ({ json: [], headers: { 'X-Consul-Index': '1' } }) },
     refuse('query', 404, missing('prepared queries'), ['POST']),
     refuse('query/', 404, missing('prepared queries')),
     refuse('acl/', 401, 'ACL support disabled: hearsay reads its tokens from the "acl" setting'),
