@@ -36,7 +36,8 @@ export const check: Check = {
     cluster.runUntil(() => cluster.hasConverged())
     cluster.sim.run(2000)
     const idle = cluster.bytesPerSecond(() => cluster.sim.run(3000))
-    report.figure('idle traffic per node, with SWIM', idle, 'B/s')
+    report.figure('idle traffic per node', idle, 'B/s')
+    report.expect(idle < 250, 'an idle node sends more than its checksums')
     report.progress('changing services')
     measureChanges(cluster, changes, report)
     report.progress('cutting the power of hosts')
@@ -45,7 +46,10 @@ export const check: Check = {
 }
 
 class CatalogCluster extends LayerCluster<CatalogGossip> {
+  readonly #sent: { bytes: number }
+
   constructor(nodes: number) {
+    const sent = { bytes: 0 }
     const mountSwim = preformedNodes(nodes, {})
     super({ seed: 1, nodes, sizes: 'real', trace: 'off', network: { loss: 0.01 } }, (stack, env, sim) => {
       const { swim } = mountSwim(stack, env, sim)
@@ -61,10 +65,18 @@ class CatalogCluster extends LayerCluster<CatalogGossip> {
         },
         instanceOf: (peer) => peer + 1,
       }
-      const layer = stack.mount(CATALOG_PROTOCOL, (own) => new CatalogGossip(own, peers, env.self + 1))
+      const layer = stack.mount(CATALOG_PROTOCOL, (own) => {
+        const send = own.send.bind(own)
+        own.send = (to, message, channel) => {
+          sent.bytes += own.sizeOf(message)
+          send(to, message, channel)
+        }
+        return new CatalogGossip(own, peers, env.self + 1)
+      })
       for (let i = 0; i < SERVICES_PER_NODE; i++) register(layer, env.self, i, 'passing')
       return layer
     })
+    this.#sent = sent
     this.start()
     this.sim.run(1)
     for (const [node, layer] of this.layers.entries()) {
@@ -91,11 +103,11 @@ class CatalogCluster extends LayerCluster<CatalogGossip> {
     )
   }
 
+  /** Returns what a node's catalog layer sends during `run`, without packet headers. */
   bytesPerSecond(run: () => void): number {
-    const sent = (): number => this.sim.counters.bytes
-    const [before, startedAt] = [sent(), this.sim.now]
+    const [before, startedAt] = [this.#sent.bytes, this.sim.now]
     run()
-    return (sent() - before) / this.layers.length / ((this.sim.now - startedAt) / 1000)
+    return (this.#sent.bytes - before) / this.layers.length / ((this.sim.now - startedAt) / 1000)
   }
 }
 
