@@ -106,17 +106,17 @@ export class Cluster implements AsyncDisposable {
 
   /** Polls until a condition is true, and returns the elapsed milliseconds. An error counts as false. */
   until(description: string, predicate: () => boolean | Promise<boolean>, seen?: () => unknown): Promise<number> {
-    let lastError: unknown
+    let lastError = ''
     const attempt = async (): Promise<boolean> => {
       this.#signal.throwIfAborted()
       try {
         return await predicate()
       } catch (error) {
-        lastError = error
+        lastError = String(error)
         return false
       }
     }
-    return waitUntil(description, attempt, { everyMs: 250, seen: () => [seen?.(), String(lastError ?? '')] })
+    return waitUntil(description, attempt, { everyMs: 250, seen: () => [seen?.(), lastError] })
   }
 
   /** Registers a function to call on disposal. */

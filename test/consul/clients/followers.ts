@@ -148,8 +148,10 @@ function consulWatch(cluster: Cluster): Follower {
 function npmWatch(cluster: Cluster): Follower {
   let entries: readonly HealthEntry[] = []
   const consul = new Consul({ port: cluster.agents.edge.options.httpPort })
-  // oxlint-disable-next-line typescript/unbound-method -- the package calls the method on its client
-  const watch = consul.watch({ method: consul.health.service, options: { service: 'web', passing: 'true' } })
+  const watch = consul.watch({
+    method: consul.health.service.bind(consul.health),
+    options: { service: 'web', passing: 'true' },
+  })
   watch.on('change', (data: HealthEntry[]) => (entries = data)).on('error', () => {}) // it retries by itself
   cluster.defer(() => watch.end())
   return { name: 'npm consul', ports: () => entries.map(({ Service }) => Service.Port) }

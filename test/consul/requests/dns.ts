@@ -101,7 +101,6 @@ export const requests: readonly DiffRequest[] = [
     `6.${'0.'.repeat(29)}d.f.ip6.arpa PTR`,
     'consul SOA',
     'consul NS',
-    'ns.consul A',
     'web.query.consul A',
     'web.connect.consul A',
     'web.service.a.b.consul A',
@@ -121,9 +120,12 @@ export const requests: readonly DiffRequest[] = [
   ...queries(['many.service.consul A', 'many.service.consul SRV', 'unknown.service.consul A'], { udpSize: 4096 }),
 
   ...queries(['many.service.consul A', 'many.service.consul SRV', 'a.node.consul ANY'], { differs: TRUNCATION }),
-  ...queries(['consul A', 'service.consul A', 'dc1.consul A', '_tcp.service.consul A', 'example.node.consul A'], {
-    differs: PARENTS,
-  }),
+  ...queries(
+    ['consul A', 'service.consul A', 'dc1.consul A', 'dc9.consul A', '_tcp.service.consul A', 'example.node.consul A'],
+    {
+      differs: PARENTS,
+    },
+  ),
   ...queries(['web.service.consul TXT', 'web.service.consul SOA', '0a010002.addr.consul AAAA', 'a.node.consul AAAA'], {
     differs: TYPES,
   }),

@@ -40,35 +40,31 @@ export const dnsQuery: v.GenericSchema<unknown, { name: string; type: TypeName }
 
 /** Adds the route that explains DNS answers. */
 export function addDnsRoutes(http: FastifyInstance, dns: DnsServer): void {
-  http.get('/v1/hearsay/dns', async (request): Promise<DnsResponse> => {
-    const query = validate(dnsQuery, request.query)
-    const name = query.name.toLowerCase().replace(/\.$/, '')
-    const {
-      status,
-      reason,
-      answers = [],
-      additional = [],
-      omitted = [],
-    } = await dns.resolver.resolve(name, TYPE[query.type])
-    const toLine = ({ name: owner = name, type, ttl, text }: DnsRecord): DnsRecordLine => ({
-      name: `${owner}.`,
-      type,
-      ttlSeconds: ttl,
-      data: text,
-    })
-    return {
-      schema: SCHEMA,
-      server: dns.address ?? null,
-      status,
-      reason: reason ?? null,
-      answers: answers.map(toLine),
-      additional: additional.map(toLine),
-      omitted: [...omitted].map(([{ node, id }, why]) => ({
-        datacenter: node.datacenter,
-        node: node.name,
-        id,
-        reason: why,
-      })),
-    }
+  http.get('/v1/hearsay/dns', (request) => explain(dns, validate(dnsQuery, request.query)))
+}
+
+async function explain(dns: DnsServer, query: v.InferOutput<typeof dnsQuery>): Promise<DnsResponse> {
+  const name = query.name.toLowerCase().replace(/\.$/, '')
+  const resolution = await dns.resolver.resolve(name, TYPE[query.type])
+  const { status, reason, answers = [], additional = [], omitted = [] } = resolution
+  const toLine = ({ name: owner = name, type, ttl, text }: DnsRecord): DnsRecordLine => ({
+    name: `${owner}.`,
+    type,
+    ttlSeconds: ttl,
+    data: text,
   })
+  return {
+    schema: SCHEMA,
+    server: dns.address ?? null,
+    status,
+    reason: reason ?? null,
+    answers: answers.map(toLine),
+    additional: additional.map(toLine),
+    omitted: [...omitted].map(([{ node, id }, why]) => ({
+      datacenter: node.datacenter,
+      node: node.name,
+      id,
+      reason: why,
+    })),
+  }
 }

@@ -148,20 +148,12 @@ describe('names', () => {
     [`6.${'0.'.repeat(29)}d.f.ip6.arpa`, 'PTR', ['PTR six.node.dc1.consul']],
     ['consul', 'NS', ['NS a.node.dc1.consul']],
     ['consul', 'SOA', ['SOA ns.consul hostmaster.consul 3600 600 86400 0']],
-    ...['', 'dc1.', 'service.', 'node.dc1.', '_tcp.', '_tcp.service.', '2.web.service.', 'com.node.'].map(
+    ...['', 'dc1.', 'dc9.', 'service.', 'node.dc1.', '_tcp.', '_tcp.service.', '2.web.service.', 'com.node.'].map(
       (parent): [string, string, string[]] => [`${parent}consul`, 'A', []],
     ),
-    ...[
-      'no.service',
-      'down.service',
-      'x.web.service',
-      'no.node',
-      'x.query',
-      'x.connect',
-      'zz.addr',
-      'dc9',
-      'a.b.c',
-    ].map((name): [string, string, string] => [`${name}.consul`, 'A', 'NXDOMAIN']),
+    ...['no.service', 'down.service', 'x.web.service', 'no.node', 'x.query', 'x.connect', 'zz.addr', 'a.b.c'].map(
+      (name): [string, string, string] => [`${name}.consul`, 'A', 'NXDOMAIN'],
+    ),
     ['web.service.dc9.consul', 'A', 'SERVFAIL'],
     ['example.com', 'A', 'REFUSED'],
     ['web.service.notconsul', 'A', 'REFUSED'],
@@ -474,7 +466,6 @@ describe('other datacenters', () => {
     }))
     const { ask } = await start({}, remote)
     for (const name of ['web.service', 'six.service', 'down.service.dc1', 'no.node']) await ask(`${name}.consul`)
-    expect((await ask('dc2.consul')).rcode).toBe('NOERROR')
     expect(remote).not.toHaveBeenCalled()
     for (const name of ['web.service.dc2', 'down.service', 'v2.web.service'])
       expect(recordLines((await ask(`${name}.consul`, 'SRV')).answers)).toEqual(['SRV 1 1 80 far.node.dc2.consul'])

@@ -14,8 +14,6 @@ export type ParsedName =
   | { readonly kind: 'node'; readonly node: string; readonly datacenter: string | undefined }
   /** An address in hexadecimal, or one whose name is looked up. */
   | { readonly kind: 'address' | 'reverse'; readonly ip: Uint8Array }
-  /** A single label below the domain, which may be a datacenter. */
-  | { readonly kind: 'label'; readonly label: string }
   /** The domain itself; a name that only has names below it; an invalid name in the domain; any other name. */
   | { readonly kind: 'apex' | 'parent' | 'invalid' | 'foreign' }
 
@@ -30,7 +28,7 @@ export function parseName(name: string, domain: string): ParsedName {
   const last = labels.at(-1) as string
   const hasDatacenter = !KINDS.has(last) && (!last.startsWith('_') || KINDS.has(labels.at(-2)))
   const datacenter = hasDatacenter ? labels.pop() : undefined
-  if (labels.length === 0) return { kind: 'label', label: last }
+  if (labels.length === 0) return { kind: 'parent' } // any single label may be a datacenter
   const kind = KINDS.has(labels.at(-1)) ? labels.pop() : undefined
   if (kind === undefined) return parseUnderscoredName(labels, datacenter) ?? { kind: 'invalid' }
   if (labels.length === 0) return { kind: 'parent' }

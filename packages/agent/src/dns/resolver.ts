@@ -51,7 +51,7 @@ export class Resolver {
     if (type === TYPE.AXFR || type === TYPE.IXFR)
       return { status: 'NOTIMP', reason: 'zone transfers are not supported' }
     const { domain, nodeTtlSeconds } = this.#settings
-    const { catalog, remote } = this.#sources
+    const { catalog } = this.#sources
     const parsed = parseName(name, domain)
     switch (parsed.kind) {
       case 'service':
@@ -71,11 +71,9 @@ export class Resolver {
           reason: `the name does not end in .${domain}, and hearsay does not forward queries`,
         }
       default: {
-        // NXDOMAIN would tell a resolver that nothing exists below the name either (RFC 8020).
-        const isDatacenter =
-          parsed.kind === 'label' && (parsed.label === catalog.view.datacenter || remote !== undefined)
-        if (parsed.kind === 'parent' || isDatacenter) return this.#negative('NOERROR', NO_DATA)
-        return this.#negative('NXDOMAIN', `expected [TAG.]NAME.service.${domain} or NAME.node.${domain}`)
+        // For a parent, NXDOMAIN would tell a resolver that nothing exists below it either (RFC 8020).
+        const status = parsed.kind === 'parent' ? 'NOERROR' : 'NXDOMAIN'
+        return this.#negative(status, `expected [TAG.]NAME.service.${domain} or NAME.node.${domain}`)
       }
     }
   }
