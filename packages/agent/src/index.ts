@@ -80,6 +80,7 @@ export type {
   StoresResponse,
   WriteResponse,
 } from './http/store-responses.ts'
+export type { KubernetesOptions } from './kubernetes/options.ts'
 export type { CompatibleMetrics } from './metrics/agent-metrics.ts'
 export type { OpenTelemetryMeter } from './metrics/open-telemetry.ts'
 export type { RecentWarning } from './recent-warnings.ts'

@@ -5,6 +5,8 @@ import type { AclOptions } from './consul/acl.ts'
 import type { DnsOptions } from './dns/dns-options.ts'
 import type { AgentFederationOptions, WanOptions } from './federation/wan-node.ts'
 import type { HandlerOptions } from './handlers/handler-options.ts'
+import type { KubernetesOptions } from './kubernetes/options.ts'
+import { kubernetesPlugins } from './kubernetes/plugin.ts'
 import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
 import type { StrongStoreOptions } from './strong/options.ts'
 import type { ServiceOptions } from './services/api.ts'
@@ -94,6 +96,8 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
   readonly leaveTimeoutMs?: number | undefined
   /** Programs to run on membership events, user events and queries. */
   readonly handlers?: readonly HandlerOptions[] | undefined
+  /** Exports Kubernetes Services to the catalog, and imports others. Needs `@kubernetes/client-node`. Default: off. */
+  readonly kubernetes?: KubernetesOptions | undefined
   /** The implementation of `agent.reload()`. Without it, `reload()` rejects with `ERR_UNSUPPORTED`. */
   readonly reload?: ((node: HearsayNode, target: Reconfigurable) => Promise<ReloadResult>) | undefined
 }
@@ -132,6 +136,7 @@ export function toNodeOptions(
     scriptChecks: _scriptChecks,
     checkUpdateIntervalMs: _checkUpdateIntervalMs,
     nodeMeta: _nodeMeta,
+    kubernetes,
     reload: _reload,
     ...nodeOptions
   } = options
@@ -139,6 +144,6 @@ export function toNodeOptions(
     catalog({ datacenter, restartGraceMs }),
     federation({ wan, expireAfterMs: federationOptions?.expireAfterMs }),
   ]
-  const plugins = [...discovery, ...more, ...ownPlugins] as unknown as AgentPlugins
+  const plugins = [...discovery, ...more, ...kubernetesPlugins(kubernetes), ...ownPlugins] as unknown as AgentPlugins
   return { ...nodeOptions, plugins, insecure: insecureGossip, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
 }

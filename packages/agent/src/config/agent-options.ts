@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { ACCRUAL_DEFAULTS, type ProfileName, PROFILES, SERF_DEFAULTS } from 'hearsay'
 import { DIALECTS, TRANSPORTS } from 'hearsay/internal'
 import { PARTITION_DEFAULTS } from 'hearsay/protocols'
+import { KUBERNETES_DEFAULTS } from '../kubernetes/options.ts'
 import { LOG_FORMATS, type LogOptions } from '../log/agent-log.ts'
 import { LOG_LEVELS } from '../log/log-level.ts'
 import { COMPATIBLE_METRICS, type CompatibleMetrics } from '../metrics/agent-metrics.ts'
@@ -80,6 +81,7 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     dataDir: settingValue(settings, 'dataDir'),
     stores: readStores(settings.get('stores')),
     strongStore: readStrongStore(settings),
+    kubernetes: coerceSettings(settings.get('kubernetes'), KUBERNETES_DEFAULTS),
     handlers: readHandlers(settings.get('handlers')),
     ...readDefinitions(settings),
     scriptChecks: oneOf(settings, 'scriptChecks', ['off', 'local', 'all']),

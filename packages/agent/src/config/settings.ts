@@ -300,6 +300,12 @@ export const SETTINGS: readonly Setting[] = [
   },
   { key: 'nodeMeta', kind: 'map', placeholder: 'KEY=VALUE', help: 'metadata of this node in the catalog; repeatable' },
   {
+    key: 'kubernetes',
+    kind: 'map',
+    placeholder: 'KEY=VALUE',
+    help: 'share services with Kubernetes: export=true, import=true, kubeconfig, namespace, expireAfterMs; repeatable',
+  },
+  {
     key: 'maxDatagramBytes',
     kind: 'text',
     placeholder: 'BYTES',

@@ -46,7 +46,9 @@ const CHECKS: Readonly<Record<string, (findings: Findings) => CheckOutcome>> = {
 
 /** Runs all checks against the collected findings. */
 export function diagnose(findings: Findings): CheckResult[] {
-  return Object.entries(CHECKS).map(([check, run]) => ({ check, ...run(findings) }))
+  const results = Object.entries(CHECKS).map(([check, run]) => ({ check, ...run(findings) }))
+  const kubernetes = findings.reported.filter(isAboutKubernetes)
+  return [...results, ...kubernetes.map((finding) => ({ check: 'kubernetes', ...warningFor([finding]) }))]
 }
 
 function checkMembers({ members }: Findings): CheckOutcome {
@@ -224,12 +226,16 @@ function checkStores({ stores, reported, now }: Findings): CheckOutcome {
 }
 
 function checkTraffic({ reported }: Findings): CheckOutcome {
-  const findings = reported.filter((finding) => !isAboutStore(finding))
+  const findings = reported.filter((finding) => !isAboutStore(finding) && !isAboutKubernetes(finding))
   return findings.length === 0 ? ok('no protocol mismatches or persistent drops') : warningFor(findings)
 }
 
 function isAboutStore({ code }: Finding): boolean {
   return code.startsWith('ERR_STORE_')
+}
+
+function isAboutKubernetes({ code }: Finding): boolean {
+  return code.startsWith('ERR_KUBERNETES_')
 }
 
 function warningFor(reported: readonly Finding[]): CheckOutcome {

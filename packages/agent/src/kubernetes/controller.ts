@@ -1,0 +1,158 @@
+import { setMaxListeners } from 'node:events'
+import type { Finding } from 'hearsay'
+import { errorMessage } from 'hearsay/internal/base'
+import type { CatalogApi, DatacenterImport, FederationApi } from 'hearsay/plugins'
+import { ApiServer } from './api-server.ts'
+import { identify, isExported } from './export.ts'
+import { Exporter } from './exporter.ts'
+import { planImports } from './import.ts'
+import { ObjectCache } from './object-cache.ts'
+import { type ClusterState, isManaged, type KubeService, type KubeSlice, serviceKeyOf } from './objects.ts'
+import type { KubernetesSettings } from './options.ts'
+import { problem } from './problems.ts'
+import { readSources } from './sources.ts'
+import { Writer } from './writer.ts'
+
+/** The parts of the agent's node that the controller uses. */
+export type CatalogNodeApi = CatalogApi & FederationApi & { readonly name: string }
+
+/** The catalog service by which the agents of a cluster find each other. */
+const AGENTS = 'hearsay-kubernetes'
+const BATCH_MS = 100
+const TICK_MS = 2000
+const MAX_PROBLEMS = 50
+
+/** Starts a controller, which runs until the signal aborts. It does not wait for the API server. */
+export async function startController(node: CatalogNodeApi, settings: KubernetesSettings, warn: (problem: Finding) => void, signal: AbortSignal): Promise<Controller> {
+  setMaxListeners(0, signal) // one for each request
+  const api = await ApiServer.configure(settings.kubeconfig, signal)
+  return new Controller(node, settings, warn, api, signal)
+}
+
+/** Reconciles the catalog and a Kubernetes cluster after each change of either, and periodically. */
+export class Controller {
+  problems: readonly Finding[] = []
+  readonly #node: CatalogNodeApi
+  readonly #settings: KubernetesSettings
+  readonly #warn: (problem: Finding) => void
+  readonly #signal: AbortSignal
+  readonly #exporter: Exporter
+  readonly #writer: Writer
+  readonly #services = new ObjectCache<KubeService>('services', () => this.#onClusterChange())
+  readonly #slices = new ObjectCache<KubeSlice>('endpointslices', (slice) => {
+    const service = slice && this.#services.objects.get(serviceKeyOf(slice))
+    if (slice === undefined || (service !== undefined && isExported(service))) this.#onClusterChange()
+    else if (isManaged('endpointslices', slice)) this.#schedule()
+  })
+  readonly #hasOffered = new Set<string>()
+  #remote: readonly DatacenterImport[] = []
+  #staleSince: ReadonlyMap<string, number> = new Map()
+  #isExportDue = true
+  #timer: NodeJS.Timeout | undefined
+  #delayMs = BATCH_MS
+
+  constructor(node: CatalogNodeApi, settings: KubernetesSettings, warn: (problem: Finding) => void, api: ApiServer, signal: AbortSignal) {
+    this.#node = node
+    this.#settings = settings
+    this.#warn = warn
+    this.#signal = signal
+    this.#exporter = new Exporter(node.catalog, settings.expireAfterMs)
+    this.#writer = new Writer(api, () => this.#schedule())
+    if (signal.aborted) return
+    const unsubscribe = node.catalog.view.subscribe(() => this.#schedule())
+    const ticker = setInterval(() => this.#schedule(), Math.ceil(Math.min(TICK_MS, settings.expireAfterMs / 10)))
+    signal.addEventListener('abort', () => {
+      unsubscribe()
+      clearInterval(ticker)
+      clearTimeout(this.#timer)
+    })
+    void this.#services.follow(api, signal)
+    void this.#slices.follow(api, signal)
+    void this.#followFederation()
+  }
+
+  /** The last exporter cannot know whether it will be back, so its endpoints stay listed as they do during a restart. */
+  leave(): void {
+    if (this.#exporter.isCurrent && this.#others('export').length === 0) this.#node.catalog.announceRestart()
+  }
+
+  async #followFederation(): Promise<void> {
+    for await (this.#remote of this.#node.federation.imports({ signal: this.#signal })) this.#schedule()
+  }
+
+  #onClusterChange(): void {
+    this.#isExportDue = true
+    this.#schedule()
+  }
+
+  #schedule(): void {
+    if (this.#signal.aborted) return
+    this.#timer ??= setTimeout(() => {
+      this.#timer = undefined
+      const startedAt = performance.now()
+      try {
+        this.#report(this.#reconcile(Date.now()))
+      } catch (error) {
+        this.#report([problem('API', `cannot reconcile: ${errorMessage(error)}`)])
+      }
+      this.#delayMs = Math.ceil(Math.max(BATCH_MS, 4 * (performance.now() - startedAt))) // leaves time for gossip
+    }, this.#delayMs)
+  }
+
+  #reconcile(now: number): Finding[] {
+    const { catalog, name: self } = this.#node
+    const settings = this.#settings
+    const isCurrent = this.#services.isCurrent && this.#slices.isCurrent
+    const state = { services: [...this.#services.objects.values()], slices: [...this.#slices.objects.values()] }
+    const cluster = this.#cluster()
+    if (settings.export && isCurrent && this.#isExportDue) this.#exporter.publish(cluster, state, now)
+    if (!isCurrent || !this.#exporter.isCurrent) this.#exporter.retain(this.#others('export').length > 0, now)
+    this.#isExportDue = !isCurrent
+    const tags = [...(this.#exporter.isCurrent ? ['export'] : []), ...(settings.import && isCurrent ? ['import'] : [])]
+    catalog.register({ name: AGENTS, tags, meta: { cluster: cluster.name } })
+    const errors = [this.#services.error, this.#slices.error].flatMap((error) => (error === undefined ? [] : [problem('API', error)]))
+    if (!isCurrent) this.#staleSince = new Map()
+    const imports = isCurrent ? this.#import(state, this.#others('import').some((name) => name < self), now) : []
+    return [...errors, ...this.#exporter.problems, ...imports]
+  }
+
+  /** Returns the names of the cluster's other agents that currently export or import. */
+  #others(role: 'export' | 'import'): string[] {
+    const agents = this.#node.catalog.view.instances(AGENTS).filter(({ meta }) => meta['cluster'] === this.#cluster().name)
+    const working = agents.filter(({ tags, status }) => tags.includes(role) && status !== 'critical')
+    return working.map(({ node }) => node.name).filter((name) => name !== this.#node.name)
+  }
+
+  #cluster(): ReturnType<typeof identify> {
+    return identify(this.#services.objects.get('default/kubernetes'))
+  }
+
+  /** An agent that does not import still reports conflicts. */
+  #import(state: ClusterState, isStandby: boolean, now: number): Finding[] {
+    const { view, isReady } = this.#node.catalog
+    const { namespace, expireAfterMs, import: isImporter } = this.#settings
+    const datacenters = this.#remote.flatMap(({ name, state: copy, services }) =>
+      copy === 'current' && services !== undefined ? [readSources(name, [...services.values()].flat(), namespace)] : [],
+    )
+    if (isReady) datacenters.push(readSources(view.datacenter, view.nodes().flatMap(({ name }) => view.instancesOn(name)), namespace))
+    // A catalog can be ready and yet empty: after a seed has restarted, and before the other members have found it again.
+    const sources = datacenters.flatMap((datacenter) => datacenter.sources).filter(({ name, offers }) => {
+      if (offers.length > 0) this.#hasOffered.add(name)
+      return !name.endsWith('/catalog') || this.#hasOffered.has(name)
+    })
+    const plan = planImports({ ...state, sources, now, expireAfterMs, staleSince: this.#staleSince })
+    this.#staleSince = plan.staleSince
+    if (!isImporter) return plan.problems.filter(({ code }) => code === 'ERR_KUBERNETES_CONFLICT')
+    this.#writer.submit(plan.writes, isStandby, now)
+    return [...plan.problems, ...datacenters.flatMap(({ problems }) => problems), ...this.#writer.problems]
+  }
+
+  /** Warns once about each problem, when it appears. */
+  #report(all: Finding[]): void {
+    const problems = all.slice(0, MAX_PROBLEMS)
+    if (all.length > MAX_PROBLEMS) problems.push(problem('SKIPPED', `there are ${all.length - MAX_PROBLEMS} more problems`))
+    const known = new Set(this.problems.map(({ message }) => message))
+    this.problems = problems
+    for (const one of problems) if (!known.has(one.message)) this.#warn(one)
+  }
+}

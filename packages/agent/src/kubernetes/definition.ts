@@ -1,0 +1,72 @@
+import { createHash } from 'node:crypto'
+import * as v from 'valibot'
+import { DNS_LABEL, type Port } from './objects.ts'
+
+/** What one source declares about a service. It travels as JSON, in the catalog and on imported slices. */
+export interface Definition {
+  readonly namespace: string
+  readonly name: string
+  /** When the exported Service was created, as an ISO 8601 time. */
+  readonly createdAt: string
+  readonly headless: boolean
+  readonly ports: readonly Port[]
+}
+
+const label = v.pipe(v.string(), v.regex(DNS_LABEL))
+const port = v.object({
+  name: v.union([v.literal(''), label]),
+  port: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65535)),
+  protocol: v.picklist(['TCP', 'UDP', 'SCTP']),
+})
+const schema = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({
+    namespace: label,
+    name: v.pipe(label, v.regex(/^[a-z]/)),
+    createdAt: v.pipe(v.string(), v.maxLength(32)),
+    headless: v.boolean(),
+    ports: v.pipe(v.array(port), v.minLength(1), v.maxLength(100)),
+  }),
+)
+
+/** Returns undefined unless Kubernetes could have a Service with this definition. */
+export function parseDefinition(json: unknown): Definition | undefined {
+  const result = v.safeParse(schema, json)
+  return result.success ? result.output : undefined
+}
+
+/**
+ * Merges the definitions of one service as KEP-1645 specifies: the union of the ports, with precedence for the oldest
+ * export. The result does not depend on the order of the sources.
+ */
+export function mergeDefinitions(bySource: ReadonlyMap<string, Definition>): Definition & { conflict: string | null } {
+  const sorted = [...bySource].sort(([a, x], [b, y]) => (`${x.createdAt} ${a}` < `${y.createdAt} ${b}` ? -1 : 1))
+  const oldest = sorted[0]?.[1] as Definition
+  const ports: Port[] = []
+  for (const candidate of sorted.flatMap(([, definition]) => definition.ports))
+    if (!ports.some((taken) => clash(taken, candidate))) ports.push(candidate)
+  const merged = { ...oldest, ports }
+  if (sorted.every(([, definition]) => describe(definition) === describe(oldest))) return { ...merged, conflict: null }
+  const declared = sorted.map(([source, definition]) => `${source} declares ${describe(definition)}`)
+  return { ...merged, conflict: `${declared.join('; ')}; the result is ${describe(merged)}` }
+}
+
+/** Returns a text that is equal only for equal ports. */
+export function describePort({ name, port: number, protocol }: Port): string {
+  return `${name}${name === '' ? '' : ':'}${number}/${protocol}`
+}
+
+/** Returns a hash for use in a name. */
+export function shortHash(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 12)
+}
+
+/** A Service with several ports needs a distinct name for each. */
+function clash(a: Port, b: Port): boolean {
+  return a.name === b.name || a.name === '' || b.name === '' || (a.port === b.port && a.protocol === b.protocol)
+}
+
+function describe({ ports, headless }: Definition): string {
+  return ports.map(describePort).sort().join(', ') + (headless ? ' (headless)' : '')
+}

@@ -1,0 +1,62 @@
+import type { Finding } from 'hearsay'
+import { errorMessage } from 'hearsay/internal/base'
+import type { Catalog, ExternalNode } from 'hearsay/plugins'
+import { exportCluster, manifestOf } from './export.ts'
+import type { ClusterState } from './objects.ts'
+import { problem } from './problems.ts'
+
+/** Longer than another agent needs to notice that it, too, has lost the API server. Otherwise both could withdraw. */
+const WITHDRAW_AFTER_MS = 40_000
+
+/** Lists a cluster in the catalog, as an external node. */
+export class Exporter {
+  problems: readonly Finding[] = []
+  readonly #catalog: Catalog
+  readonly #expireAfterMs: number
+  #listed: Required<Pick<ExternalNode, 'name' | 'address' | 'services'>> | undefined
+  #staleSince: number | undefined
+
+  constructor(catalog: Catalog, expireAfterMs: number) {
+    this.#catalog = catalog
+    this.#expireAfterMs = expireAfterMs
+  }
+
+  /** Whether the listing follows the cluster. */
+  get isCurrent(): boolean {
+    return this.#listed !== undefined && this.#staleSince === undefined
+  }
+
+  /** Lists the current state of the cluster. If the catalog refuses it, {@link isCurrent} is false. */
+  publish(cluster: Pick<ExternalNode, 'name' | 'address'>, state: ClusterState, now: number): void {
+    const { services, problems } = exportCluster(state)
+    this.problems = problems
+    try {
+      this.#catalog.registerNode({ ...cluster, services: [...services, manifestOf(services, true)] })
+    } catch (error) {
+      this.problems = [...problems, problem('SKIPPED', `the export is not updated: ${errorMessage(error)}`)]
+      this.#staleSince ??= now
+      return
+    }
+    if (this.#listed !== undefined && this.#listed.name !== cluster.name) this.#catalog.deregisterNode(this.#listed.name)
+    this.#listed = { ...cluster, services }
+    this.#staleSince = undefined
+  }
+
+  /**
+   * Keeps the last listing while it cannot be updated, until it expires.
+   * @param isReplaced - Whether another agent has a current listing, which this one should not obscure.
+   */
+  retain(isReplaced: boolean, now: number): void {
+    if (this.#listed === undefined) return
+    const ageMs = now - (this.#staleSince ??= now)
+    const { name, address, services } = this.#listed
+    if (isReplaced && ageMs >= Math.min(WITHDRAW_AFTER_MS, this.#expireAfterMs / 2)) {
+      this.#catalog.deregisterNode(name)
+      this.#listed = undefined
+      return
+    }
+    const expired = { id: 'kubernetes', name: 'Export has expired', status: 'critical' } as const
+    const checks = ageMs < this.#expireAfterMs ? [] : [expired]
+    this.#catalog.registerNode({ name, address, checks, services: [...services, manifestOf(services, false)] })
+  }
+}

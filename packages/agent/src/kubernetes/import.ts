@@ -1,0 +1,153 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Finding } from 'hearsay'
+import { type Definition, describePort, mergeDefinitions, parseDefinition } from './definition.ts'
+import { type ClusterState, groupBy, isManaged, keyOf, type KubeObject, type KubeService } from './objects.ts'
+import { type KubeSlice, MANAGED_BY, MANAGER, type Resource, serviceKeyOf, toPort } from './objects.ts'
+import { problem } from './problems.ts'
+import { buildSlices, DEFINITION, SOURCE, SYNCED_AT } from './slices.ts'
+import type { Offer, Source } from './sources.ts'
+
+const CONFLICT = 'hearsay/conflict'
+
+/** For this long, a Service without slices may be the work in progress of an importer that knows more sources. */
+const NEW_MS = 30_000
+
+/** A request to the API server. A patch or a deletion applies only to the object's `resourceVersion`. */
+export interface Write {
+  readonly verb: 'create' | 'patch' | 'delete'
+  readonly resource: Resource
+  readonly object: KubeObject
+}
+
+/** The input of {@link planImports}. Times are in milliseconds since the Unix epoch. */
+export interface ImportInput extends ClusterState {
+  readonly sources: readonly Source[]
+  readonly now: number
+  readonly expireAfterMs: number
+  /** The `staleSince` of the previous plan. */
+  readonly staleSince: ReadonlyMap<string, number>
+}
+
+/** The next steps from a cluster's state toward that of the sources. */
+export interface ImportPlan {
+  readonly writes: Write[]
+  readonly problems: Finding[]
+  /** For each imported source that is not synchronized: when this importer first noticed that. */
+  readonly staleSince: Map<string, number>
+}
+
+/** Plans the imports. The slices record what each source last declared, so an importer needs no state of its own. */
+export function planImports(input: ImportInput): ImportPlan {
+  const { sources, now, expireAfterMs } = input
+  const plan: ImportPlan = { writes: [], problems: [], staleSince: new Map() }
+  const managed = input.slices.filter((slice) => isManaged('endpointslices', slice))
+  const retained = new Set<KubeSlice>()
+  for (const [source, slices] of groupBy(managed, sourceOf)) {
+    if (sources.some(({ name }) => name === source)) continue
+    const since = input.staleSince.get(source) ?? now
+    plan.staleSince.set(source, since)
+    const syncedAt = slices.reduce((latest, slice) => Math.max(latest, syncTimeOf(slice)), 0)
+    const isExpired = now - Math.max(since, syncedAt) >= expireAfterMs
+    if (!isExpired) for (const slice of slices) retained.add(slice)
+    const outcome = isExpired ? 'have expired' : `are from ${new Date(syncedAt).toISOString()}, and will expire`
+    if (isExpired || now - since >= expireAfterMs / 20)
+      plan.problems.push(problem('STALE', `${source} is not synchronized: its imported endpoints ${outcome}`))
+  }
+  const offers = groupBy(
+    sources.flatMap((source) => source.offers.map((offer) => ({ ...offer, source: source.name }))),
+    ({ definition }) => keyOf({ metadata: definition }),
+  )
+  const slicesOf = groupBy(managed, serviceKeyOf)
+  const services = new Map(input.services.map((service) => [keyOf(service), service]))
+  const imported = input.services.filter((service) => isManaged('services', service)).map(keyOf)
+  for (const key of new Set([...offers.keys(), ...slicesOf.keys(), ...imported])) {
+    const slices = slicesOf.get(key) ?? []
+    const stale = slices.filter((slice) => retained.has(slice))
+    planService({ key, service: services.get(key), slices, stale, offers: offers.get(key) ?? [] }, input, plan)
+  }
+  return plan
+}
+
+interface Import {
+  readonly key: string
+  readonly service: KubeService | undefined
+  readonly slices: readonly KubeSlice[]
+  /** The slices whose sources are neither synchronized nor expired. */
+  readonly stale: readonly KubeSlice[]
+  readonly offers: readonly (Offer & { readonly source: string })[]
+}
+
+function planService({ key, service, slices, stale, offers }: Import, input: ImportInput, plan: ImportPlan): void {
+  const definitions = new Map(offers.map(({ source, definition }) => [source, definition]))
+  for (const slice of stale) {
+    const definition = parseDefinition(slice.metadata.annotations?.[DEFINITION])
+    if (definition !== undefined && keyOf({ metadata: definition }) === key) definitions.set(sourceOf(slice), definition)
+  }
+  const merged = definitions.size === 0 ? undefined : mergeDefinitions(definitions)
+  if (typeof merged?.conflict === 'string') plan.problems.push(problem('CONFLICT', `${key}: ${merged.conflict}`))
+  const isForeign = service !== undefined && !isManaged('services', service)
+  if (isForeign && merged !== undefined)
+    plan.problems.push(problem('SKIPPED', `${key} is not imported: hearsay does not manage the Service of that name`))
+  const write = (verb: Write['verb'], resource: Resource, object: KubeObject): void =>
+    void plan.writes.push({ verb, resource, object })
+  if (merged === undefined || isForeign) {
+    for (const slice of slices) write('delete', 'endpointslices', slice)
+    const isNew = slices.length === 0 && input.now - Date.parse(service?.metadata.creationTimestamp ?? '') < NEW_MS
+    if (service !== undefined && !isForeign && !isNew) write('delete', 'services', service)
+    return
+  }
+  // Slices wait until their Service exists, so that they cannot add endpoints to one that somebody else creates.
+  const wanted = buildService(merged, merged.conflict)
+  if (service === undefined) return write('create', 'services', wanted)
+  if ((service.spec.clusterIP === 'None') !== merged.headless) return write('delete', 'services', service) // immutable
+  if (!isDeepStrictEqual(serviceContent(service), serviceContent(wanted))) write('patch', 'services', at(service, wanted))
+
+  const declared = new Set(merged.ports.map(describePort))
+  const unused = new Map(slices.map((slice) => [slice.metadata.name, slice]))
+  for (const slice of stale) {
+    const port = definitions.get(sourceOf(slice))?.ports.find(({ name }) => name === (slice.ports?.[0]?.name ?? ''))
+    if (port === undefined || declared.has(describePort(port))) unused.delete(slice.metadata.name)
+  }
+  for (const offer of offers) {
+    const built = buildSlices(offer, declared, slices, input.now)
+    plan.problems.push(...built.problems)
+    for (const slice of built.slices) {
+      const old = unused.get(slice.metadata.name)
+      unused.delete(slice.metadata.name)
+      if (old === undefined) write('create', 'endpointslices', slice)
+      else if (input.now - syncTimeOf(old) >= input.expireAfterMs / 3 || !isDeepStrictEqual(sliceContent(old), sliceContent(slice)))
+        write('patch', 'endpointslices', at(old, slice))
+    }
+  }
+  for (const slice of unused.values()) write('delete', 'endpointslices', slice)
+}
+
+function buildService({ namespace, name, headless, ports }: Definition, conflict: string | null): KubeService {
+  const labels = { [MANAGED_BY.services]: MANAGER }
+  const spec = { ports: [...ports], ipFamilyPolicy: 'PreferDualStack', ...(headless && { clusterIP: 'None' }) }
+  return { metadata: { namespace, name, labels, ...(conflict !== null && { annotations: { [CONFLICT]: conflict } }) }, spec }
+}
+
+/** Returns `wanted` as a patch for this version of an object. Null removes an annotation. */
+function at({ metadata: { resourceVersion } }: KubeObject, wanted: KubeObject): KubeObject {
+  const annotations = { [CONFLICT]: null, ...wanted.metadata.annotations }
+  return { ...wanted, metadata: { ...wanted.metadata, annotations, resourceVersion } }
+}
+
+/** The fields to compare. The API server adds others. */
+function serviceContent({ metadata, spec }: KubeService): unknown {
+  return [metadata.annotations?.[CONFLICT] ?? '', spec.ports?.map(toPort)]
+}
+
+function sliceContent({ metadata, ports, endpoints }: KubeSlice): unknown {
+  const states = (endpoints ?? []).map(({ addresses, conditions }) => [addresses, conditions?.ready])
+  return [metadata.annotations?.[SOURCE], metadata.annotations?.[DEFINITION], (ports ?? []).map(toPort), states]
+}
+
+function sourceOf({ metadata }: KubeSlice): string {
+  return metadata.annotations?.[SOURCE] ?? 'an unknown source'
+}
+
+function syncTimeOf({ metadata }: KubeSlice): number {
+  return Date.parse(metadata.annotations?.[SYNCED_AT] ?? '') || 0
+}

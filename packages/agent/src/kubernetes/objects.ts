@@ -1,0 +1,85 @@
+/** The parts of Kubernetes' objects that hearsay reads and writes. */
+export interface KubeObject {
+  readonly metadata: {
+    readonly namespace: string
+    readonly name: string
+    readonly uid?: string | undefined
+    readonly resourceVersion?: string | undefined
+    readonly creationTimestamp?: string
+    readonly labels?: Readonly<Record<string, string>>
+    readonly annotations?: Readonly<Record<string, string | null>>
+  }
+}
+
+/** A port of a Service or an EndpointSlice. */
+export interface Port {
+  readonly name: string
+  readonly port: number
+  readonly protocol: string
+}
+
+/** A `v1` Service. */
+export interface KubeService extends KubeObject {
+  readonly spec: { readonly clusterIP?: string; readonly ipFamilyPolicy?: string; readonly ports?: Partial<Port>[] }
+}
+
+/** A `discovery.k8s.io/v1` EndpointSlice. */
+export interface KubeSlice extends KubeObject {
+  readonly addressType: string
+  readonly ports?: readonly Partial<Port>[] | null
+  readonly endpoints?: readonly { readonly addresses: string[]; readonly conditions?: { ready?: boolean } }[] | null
+}
+
+/** The objects of one cluster. */
+export interface ClusterState {
+  readonly services: readonly KubeService[]
+  readonly slices: readonly KubeSlice[]
+}
+
+/** The resources that hearsay uses. */
+export type Resource = 'services' | 'endpointslices'
+
+/** A namespace, or the name of a port. */
+export const DNS_LABEL: RegExp = /^[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?$/
+
+/** The label that ties an EndpointSlice to its Service. */
+export const SERVICE_NAME = 'kubernetes.io/service-name'
+
+/** The labels that mark an object as hearsay's own. */
+export const MANAGED_BY = {
+  services: 'app.kubernetes.io/managed-by',
+  endpointslices: 'endpointslice.kubernetes.io/managed-by',
+} as const
+
+/** Helm and others use the same label, so the value must differ from any name of an installation. */
+export const MANAGER = 'hearsay-import'
+
+/** Returns whether an importer created the object. */
+export function isManaged(resource: Resource, { metadata }: KubeObject): boolean {
+  return metadata.labels?.[MANAGED_BY[resource]] === MANAGER
+}
+
+/** Returns `namespace/name`. */
+export function keyOf({ metadata }: KubeObject): string {
+  return `${metadata.namespace}/${metadata.name}`
+}
+
+/** Returns the key of the Service that a slice belongs to. */
+export function serviceKeyOf({ metadata }: KubeObject): string {
+  return `${metadata.namespace}/${metadata.labels?.[SERVICE_NAME]}`
+}
+
+/** Returns a port with its defaults, and without other fields. */
+export function toPort({ name = '', port = 0, protocol = 'TCP' }: Partial<Port>): Port {
+  return { name, port, protocol }
+}
+
+/** Like `Map.groupBy`, which Node.js 20 lacks. */
+export function groupBy<T>(items: Iterable<T>, keyFor: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>()
+  for (const item of items) {
+    const key = keyFor(item)
+    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item])
+  }
+  return groups
+}

@@ -1,0 +1,39 @@
+import { HearsayError } from 'hearsay'
+import { checkDelay, checkOptionTypes } from 'hearsay/internal'
+import { DNS_LABEL } from './objects.ts'
+
+/** Options for the agent's `kubernetes` option. All agents of one Kubernetes cluster need the same values. */
+export interface KubernetesOptions {
+  /** Lists the endpoints of Services with the annotation `hearsay/export: "true"` in the catalog. Default: `false`. */
+  readonly export?: boolean | undefined
+  /** Creates Services for all clusters' exports, and for services with the tag `kubernetes-import`. Default: `false`. */
+  readonly import?: boolean | undefined
+  /** The path of a kubeconfig file, whose current context is used. Default: the service account of the pod. */
+  readonly kubeconfig?: string | undefined
+  /** The namespace into which services that run outside Kubernetes are imported. Default: `'default'`. */
+  readonly namespace?: string | undefined
+  /** How long endpoints stay in use after their source stops confirming them, in milliseconds. Default: 300,000. */
+  readonly expireAfterMs?: number | undefined
+}
+
+/** {@link KubernetesOptions} with all defaults applied. */
+export type KubernetesSettings = { readonly [K in keyof KubernetesOptions]-?: NonNullable<KubernetesOptions[K]> }
+
+/** The defaults of {@link KubernetesOptions}. */
+export const KUBERNETES_DEFAULTS: KubernetesSettings = { export: false, import: false, kubeconfig: '', namespace: 'default', expireAfterMs: 300_000 }
+
+/** Validates the options and fills in the defaults. @throws {HearsayError} `ERR_BAD_OPTION` */
+export function checkKubernetes(options: KubernetesOptions): KubernetesSettings {
+  checkOptionTypes(options, { export: ['boolean'], import: ['boolean'], kubeconfig: ['string'], namespace: ['string'], expireAfterMs: ['number'] })
+  const given = Object.entries(options).filter(([, value]) => value !== undefined)
+  const settings = { ...KUBERNETES_DEFAULTS, ...Object.fromEntries(given) }
+  checkDelay('kubernetes.expireAfterMs', settings.expireAfterMs)
+  if (settings.expireAfterMs < 1000) throw invalid(`expireAfterMs is ${settings.expireAfterMs}, but must be at least 1000`)
+  if (!DNS_LABEL.test(settings.namespace)) throw invalid(`"${settings.namespace}" is not the name of a namespace`)
+  if (!settings.export && !settings.import) throw invalid('set export or import to true, or both')
+  return settings
+}
+
+function invalid(message: string): HearsayError {
+  return new HearsayError('ERR_BAD_OPTION', `invalid option "kubernetes": ${message}`)
+}

@@ -1,0 +1,92 @@
+import type { Finding } from 'hearsay'
+import type { ServiceInstance } from 'hearsay/plugins'
+import { type Definition, parseDefinition, shortHash } from './definition.ts'
+import { digestOf, EXPORTS, MANIFEST } from './export.ts'
+import { groupBy } from './objects.ts'
+import { problem } from './problems.ts'
+
+/** The tag that selects a catalog service for import. */
+const IMPORT_TAG = 'kubernetes-import'
+
+const SUFFIX = '-clusterset'
+
+/** A backend of one port of a Service. */
+export interface Endpoint {
+  readonly portName: string
+  readonly address: string
+  readonly port: number
+  readonly ready: boolean
+}
+
+/** One source's part of an imported Service. The definition has the name of the imported Service. */
+export interface Offer {
+  readonly definition: Definition
+  readonly endpoints: readonly Endpoint[]
+}
+
+/**
+ * An origin of endpoints whose complete and current state is known: `DATACENTER/NODE` for a Kubernetes cluster, and
+ * `DATACENTER/catalog` for tagged services. Nothing is known about any other source, which does not make it empty.
+ */
+export interface Source {
+  readonly name: string
+  readonly offers: readonly Offer[]
+}
+
+/** The synchronized sources of one datacenter. */
+export interface Sources {
+  readonly sources: readonly Source[]
+  readonly problems: readonly Finding[]
+}
+
+/**
+ * Finds the sources among the instances of an up-to-date copy of a datacenter's catalog.
+ * @param namespace - The namespace for services that run outside Kubernetes.
+ */
+export function readSources(datacenter: string, instances: readonly ServiceInstance[], namespace: string): Sources {
+  const problems: Finding[] = []
+  const define = (json: string | undefined, subject: string): Definition[] => {
+    const definition = parseDefinition(json)
+    if (definition !== undefined) return [definition]
+    const reason = 'Kubernetes needs a port, and a name of 1 to 63 letters, digits and "-" that starts with a letter'
+    problems.push(problem('SKIPPED', `service "${subject}" in ${datacenter} is not imported: ${reason}`))
+    return []
+  }
+  const exportOf = ({ meta }: ServiceInstance): string => meta['kubernetes-service'] ?? ''
+  const exported = instances.filter((instance) => instance.name === EXPORTS || exportOf(instance) !== '')
+  const clusters = [...groupBy(exported, ({ node }) => node.name)].flatMap(([cluster, all]) => {
+    const manifest = all.find(({ id }) => id === MANIFEST)
+    if (manifest?.status !== 'passing' || manifest.meta['digest'] !== digestOf(all)) return []
+    const endpoints = groupBy(all, exportOf)
+    const records = all.filter(({ name, id, meta }) => name === EXPORTS && id !== MANIFEST && 'definition' in meta)
+    const offers = records.flatMap(({ id, meta }) =>
+      define(meta['definition'], id).map((definition) => ({
+        definition: { ...definition, name: importedName(definition.name) },
+        endpoints: (endpoints.get(id) ?? []).map((one) => toEndpoint(one, one.meta['kubernetes-port'] ?? '')),
+      })),
+    )
+    return [{ name: `${datacenter}/${cluster}`, offers }]
+  })
+  const tagged = instances.filter((instance) => instance.tags.includes(IMPORT_TAG) && exportOf(instance) === '')
+  const offers = [...groupBy(tagged, ({ name }) => name.toLowerCase())].flatMap(([name, all]) => {
+    const numbers = [...new Set(all.map(servicePort))].sort((a, b) => a - b)
+    const ports = numbers.map((port) => ({ name: `tcp-${port}`, port, protocol: 'TCP' }))
+    const json = JSON.stringify({ namespace, name, createdAt: 'none', headless: false, ports })
+    const endpoints = all.map((instance) => toEndpoint(instance, `tcp-${servicePort(instance)}`))
+    return define(json, name).map((definition) => ({ definition, endpoints }))
+  })
+  return { sources: [...clusters, { name: `${datacenter}/catalog`, offers }], problems }
+}
+
+/** The suffix leaves the plain name to the cluster's own Service, as `clusterset.local` does in KEP-1645. */
+function importedName(name: string): string {
+  return (name.length + SUFFIX.length <= 63 ? name : `${name.slice(0, 39)}-${shortHash(name)}`) + SUFFIX
+}
+
+function servicePort({ meta, port }: ServiceInstance): number {
+  return Number(meta['kubernetes-service-port'] ?? port)
+}
+
+function toEndpoint({ host, port, status }: ServiceInstance, portName: string): Endpoint {
+  return { portName, address: host, port, ready: status !== 'critical' }
+}
