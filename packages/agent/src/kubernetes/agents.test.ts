@@ -105,7 +105,7 @@ describe.concurrent('agents in Kubernetes', () => {
     eastServer.setDown(false)
     east.put(sliceOf('web', ['10.1.0.1', '10.1.0.2']))
     await untilRouted(west, '10.1.0.1', '10.1.0.2', '10.2.0.1')
-    await exporter.leave()
+    await exporter.leave({ restart: true })
     await until(() => observer.node.member('east')?.status, 'left')
     context.expect(wasUnlisted).toBe(false)
 
@@ -141,6 +141,22 @@ describe.concurrent('agents in Kubernetes', () => {
     server.setDown(true)
     cluster.put(sliceOf('web', ['10.1.0.2']))
     await until(() => [healthy(first), healthy(second)], [['10.1.0.2'], ['10.1.0.2']])
+  })
+
+  it('keep the export listed while all exporters restart, and hand it over when only one does', async (context) => {
+    const [world, cluster] = [new World(context), webCluster('10.1.0.1')]
+    const server = await world.serve(cluster)
+    const observer = await world.agent('observer')
+    const start = (name: string): Promise<Agent> => world.agent(name, server, { import: false }, { restartGraceMs: 600_000 })
+    const [a, b, c] = [await start('a'), await start('b'), await start('c')] as const
+    const exporters = ({ node }: Agent): number => node.catalog.view.instances('hearsay-kubernetes').filter(({ tags }) => tags.length > 0).length
+    await until(() => [a, b, c, observer].map(exporters), [3, 3, 3, 3])
+    await a.leave({ restart: true })
+    cluster.put(sliceOf('web', ['10.1.0.2']))
+    await until(() => healthy(observer), ['10.1.0.2'])
+    await Promise.all([b.leave({ restart: true }), c.leave({ restart: true })])
+    await until(() => ['b', 'c'].map((name) => observer.node.member(name)?.status), ['left', 'left'])
+    context.expect(healthy(observer)).toEqual(['10.1.0.2'])
   })
 
   it('leave the writes to one importer, and write nothing when nothing changes', async (context) => {

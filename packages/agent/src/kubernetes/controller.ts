@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Finding } from 'hearsay'
 import { errorMessage } from 'hearsay/internal/base'
 import type { CatalogApi, DatacenterImport, FederationApi } from 'hearsay/plugins'
@@ -19,6 +20,7 @@ export type CatalogNodeApi = CatalogApi & FederationApi & { readonly name: strin
 /** The catalog service by which the agents of a cluster find each other. */
 const AGENTS = 'hearsay-kubernetes'
 const BATCH_MS = 100
+const HANDOVER_MS = 500
 const TICK_MS = 2000
 const MAX_PROBLEMS = 50
 
@@ -71,9 +73,11 @@ export class Controller {
     void this.#followFederation()
   }
 
-  /** The last exporter cannot know whether it will be back, so its endpoints stay listed as they do during a restart. */
-  leave(): void {
-    if (this.#exporter.isCurrent && this.#others('export').length === 0) this.#node.catalog.announceRestart()
+  /** Hands the export to an agent that stays. Without one, it remains listed if the leave is a restart. */
+  async leave(): Promise<void> {
+    this.#node.catalog.deregister(AGENTS)
+    if (this.#others('export').length > 0) await sleep(HANDOVER_MS) // the others may be leaving too
+    if (this.#others('export').length > 0) this.#node.catalog.deregisterNode(this.#cluster().name)
   }
 
   async #followFederation(): Promise<void> {

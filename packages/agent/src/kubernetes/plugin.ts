@@ -22,7 +22,7 @@ function kubernetes(settings: KubernetesSettings): Plugin {
       })
       context.hook('leave', () => {
  stop.abort()
- controller?.leave()
+ return controller?.leave()
 })
       context.hook('closing', () => stop.abort())
       context.diagnose(() => controller?.problems ?? [])
