@@ -5,8 +5,10 @@ COPY .npmrc package.json package-lock.json tsconfig.json tsconfig.dist.json ./
 COPY packages packages
 COPY tools/setup tools/setup
 COPY tools/run.mjs tools/
+# "npm ci" also installs the agent's optional peer, the Kubernetes client.
 RUN npm run build \
  && npm ci --omit=dev --ignore-scripts --workspace hearsay-agent \
+ && node --eval "import('@kubernetes/client-node')" \
  && rm -r packages/lab
 
 FROM node:24-slim

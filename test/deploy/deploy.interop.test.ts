@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -11,6 +11,7 @@ import {
   SETTINGS,
   variableName,
 } from '../../packages/agent/src/index.ts'
+import { withGateway } from '../kubernetes/real-clusters.ts'
 import { requirePeer } from '../support/skips.ts'
 import { inProject } from '../support/project.ts'
 import { promtoolPath } from '../support/prometheus.ts'
@@ -26,7 +27,7 @@ interface Manifest {
     readonly selector: Readonly<Record<string, unknown>>
     readonly clusterIP?: string
     readonly publishNotReadyAddresses?: boolean
-    readonly ports?: readonly { readonly port: number }[]
+    readonly ports?: readonly { readonly port: number; readonly targetPort?: number }[]
     readonly template: { readonly metadata: { readonly labels: object }; readonly spec: PodSpec }
   }
 }
@@ -37,6 +38,7 @@ interface PodSpec {
     readonly args: readonly string[]
     readonly env: readonly { readonly name: string }[]
     readonly ports: readonly { readonly name: string; readonly containerPort: number }[]
+    readonly volumeMounts: readonly { readonly mountPath: string }[]
     readonly startupProbe: Probe
     readonly readinessProbe: Probe
     readonly livenessProbe: Probe
@@ -123,7 +125,9 @@ describe('the Grafana dashboard', () => {
 })
 
 describe('the Kubernetes manifests', () => {
-  const manifests = parseAllDocuments(read('kubernetes/hearsay.yaml')).map((document) => document.toJS() as Manifest)
+  const manifests = parseAllDocuments(read('kubernetes/base/hearsay.yaml')).map(
+    (document) => document.toJS() as Manifest,
+  )
   const of = (kind: string): Manifest => manifests.find((manifest) => manifest.kind === kind) as Manifest
   const [container] = of('StatefulSet').spec.template.spec.containers
   const config = of('ConfigMap').data?.['hearsay.yaml'] ?? ''
@@ -141,6 +145,26 @@ describe('the Kubernetes manifests', () => {
     expect(new Set(container?.ports.map(({ containerPort }) => containerPort))).toEqual(new Set(ports))
     expect(new Set(of('Service').spec.ports?.map(({ port }) => port))).toEqual(new Set(ports))
     expect(options.join).toEqual([`${of('Service').metadata.name}:${ports[0]}`])
+  })
+
+  it('configure the ports and files that they expose and mount, with every component', async (context) => {
+    const overlay = mkdtempSync(join(folder, 'overlay-'))
+    const { stdout } = await runProgram(requirePeer('kubernetes-client', context), ['kustomize', withGateway(overlay)])
+    const built = parseAllDocuments(stdout).map((document) => document.toJS() as Manifest)
+    const [pod] = built.find(({ kind }) => kind === 'StatefulSet')?.spec.template.spec.containers ?? []
+    const mounted = mkdtempSync(join(folder, 'pod-'))
+    for (const { mountPath } of pod?.volumeMounts ?? []) mkdirSync(mounted + mountPath, { recursive: true })
+    for (const secret of ['key/key', 'token/token', 'wan-key/key'])
+      writeFileSync(`${mounted}/etc/hearsay-${secret}`, Buffer.alloc(32, secret).toString('base64'))
+    for (const [name, text] of Object.entries(built.find(({ kind }) => kind === 'ConfigMap')?.data ?? {}))
+      writeFileSync(`${mounted}/etc/hearsay/${name}`, text.replaceAll('/etc/', `${mounted}/etc/`))
+    const environment = Object.fromEntries(pod?.env.map(({ name }) => [name, '10.0.0.7']) ?? [])
+    const { settings } = await loadConfig({ flags: {}, environment, file: `${mounted}/etc/hearsay` })
+    expect(checkConfig(settings, 'the ConfigMap').options.kubernetes).toEqual({ export: true, import: true })
+    expect(settings.get('wanAdvertise')?.value).toBe('10.0.0.7')
+    const listening = ['bind', 'monitor', 'http', 'dns', 'wanBind'].map((key) => settings.get(key)?.value)
+    const exposed = built.flatMap(({ kind, spec }) => (kind === 'Service' ? (spec.ports ?? []) : []))
+    expect(new Set(exposed.map(({ port, targetPort = port }) => `0.0.0.0:${targetPort}`))).toEqual(new Set(listening))
   })
 
   it('probe existing endpoints on the monitor port', async () => {

@@ -71,11 +71,15 @@ export class FakeApiServer implements Disposable {
     const { pathname, searchParams: query } = new URL(request.url ?? '', 'http://server')
     const [, namespace = '', kind, name = ''] = /v1(?:\/namespaces\/([^/]+))?\/(\w+)\/?(.*)/.exec(pathname) ?? []
     const resource = kind as Resource
-    const write = ({ POST: 'create', PATCH: 'patch', DELETE: 'delete' } as const)[request.method as 'POST'] as 'create' | 'delete' | undefined
+    const write = ({ POST: 'create', PATCH: 'patch', DELETE: 'delete' } as const)[request.method as 'POST'] as
+      | 'create'
+      | 'delete'
+      | undefined
     const verb = write ?? (query.has('watch') ? 'watch' : 'list')
     const reply = (status: number, value: object): void => void response.writeHead(status).end(JSON.stringify(value))
     this.requests.push(`${verb} ${resource}`)
-    if (this.forbidden.has(`${verb} ${resource}`)) return reply(403, { message: `User "test" cannot ${verb} resource "${resource}"` })
+    if (this.forbidden.has(`${verb} ${resource}`))
+      return reply(403, { message: `User "test" cannot ${verb} resource "${resource}"` })
     if (verb === 'watch') return this.#watch(resource, Number(query.get('resourceVersion')), response)
     if (verb === 'list') return reply(200, this.#page(resource, query.get('continue') ?? ''))
     const sent = JSON.parse(body) as KubeObject & { preconditions: object }

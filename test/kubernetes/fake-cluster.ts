@@ -1,6 +1,13 @@
 import { randomUUID } from 'node:crypto'
 import type { Write } from '../../packages/agent/src/kubernetes/import.ts'
-import { type ClusterState, keyOf, type KubeObject, type KubeService, type KubeSlice, type Resource } from '../../packages/agent/src/kubernetes/objects.ts'
+import {
+  type ClusterState,
+  keyOf,
+  type KubeObject,
+  type KubeService,
+  type KubeSlice,
+  type Resource,
+} from '../../packages/agent/src/kubernetes/objects.ts'
 
 /** A watch event. */
 export interface ClusterEvent {
@@ -48,16 +55,29 @@ export class FakeCluster implements ClusterState {
     if (verb !== 'create' && old === undefined) return 404
     if (object.metadata.resourceVersion !== old?.metadata.resourceVersion) return 409
     const annotations = Object.entries({ ...old?.metadata.annotations, ...object.metadata.annotations })
-    const metadata = { ...old?.metadata, ...object.metadata, annotations: Object.fromEntries(annotations.filter(([, value]) => value !== null)) }
+    const metadata = {
+      ...old?.metadata,
+      ...object.metadata,
+      annotations: Object.fromEntries(annotations.filter(([, value]) => value !== null)),
+    }
     this.#store(resource, { ...old, ...object, metadata }, verb === 'delete')
     return 200
   }
 
   #store(resource: Resource, given: KubeObject, isDeleted = false): void {
-    const metadata = { uid: randomUUID(), creationTimestamp: '2026-01-01T00:00:00Z', ...given.metadata, resourceVersion: String(this.events.length + 1) }
+    const metadata = {
+      uid: randomUUID(),
+      creationTimestamp: '2026-01-01T00:00:00Z',
+      ...given.metadata,
+      resourceVersion: String(this.events.length + 1),
+    }
     const object = { ...given, metadata }
     const objects = this.objects[resource]
-    const event = { resource, object, type: isDeleted ? 'DELETED' : objects.has(keyOf(object)) ? 'MODIFIED' : 'ADDED' } as const
+    const event = {
+      resource,
+      object,
+      type: isDeleted ? 'DELETED' : objects.has(keyOf(object)) ? 'MODIFIED' : 'ADDED',
+    } as const
     if (isDeleted) objects.delete(keyOf(object))
     else objects.set(keyOf(object), object)
     this.events.push(event)

@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { request } from 'node:https'
@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers'
 import type { KubeObject, KubeService, KubeSlice, Resource } from '../../packages/agent/src/kubernetes/objects.ts'
 import { TestProcess } from '../support/child-process.ts'
 import { freePorts } from '../support/free-ports.ts'
+import { inProject } from '../support/project.ts'
 import { type ProgramResult, runProgram } from '../support/run-program.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { writeKubeconfig } from './fake-api-server.ts'
@@ -44,12 +45,23 @@ export class RealCluster {
       'endpoint-reconciler-type': 'none',
       'feature-gates': 'WatchList=false', // needs a newer etcd
     }
-    this.process = new TestProcess(programs.apiServer, Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`))
+    this.process = new TestProcess(
+      programs.apiServer,
+      Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`),
+    )
   }
 
   async ready(): Promise<void> {
-    const isReady = (): Promise<boolean> => this.call('GET', '/readyz').then(() => true, () => false)
-    await waitUntil('kube-apiserver is ready', isReady, { timeoutMs: 180_000, everyMs: 250, seen: () => this.process.output.slice(-2000) })
+    const isReady = (): Promise<boolean> =>
+      this.call('GET', '/readyz').then(
+        () => true,
+        () => false,
+      )
+    await waitUntil('kube-apiserver is ready', isReady, {
+      timeoutMs: 180_000,
+      everyMs: 250,
+      seen: () => this.process.output.slice(-2000),
+    })
   }
 
   /** Runs kubectl as an administrator. */
@@ -60,7 +72,9 @@ export class RealCluster {
 
   /** Returns the path of a kubeconfig file with the token of a ServiceAccount. */
   async kubeconfigOf(namespace: string, account: string): Promise<string> {
-    const body = await this.call('POST', `/api/v1/namespaces/${namespace}/serviceaccounts/${account}/token`, { spec: {} })
+    const body = await this.call('POST', `/api/v1/namespaces/${namespace}/serviceaccounts/${account}/token`, {
+      spec: {},
+    })
     return this.#kubeconfig(account, (JSON.parse(body) as { status: { token: string } }).status.token)
   }
 
@@ -88,7 +102,8 @@ export class RealCluster {
     const options = { method, headers, rejectUnauthorized: false, signal: AbortSignal.timeout(60_000) }
     return new Promise((resolve, reject) => {
       request(this.#server + path, options, (response) => {
-        const settle = (answer: string): void => ((response.statusCode ?? 0) < 300 ? resolve(answer) : reject(new Error(`${method} ${path}: ${answer}`)))
+        const settle = (answer: string): void =>
+          (response.statusCode ?? 0) < 300 ? resolve(answer) : reject(new Error(`${method} ${path}: ${answer}`))
         text(response).then(settle, reject)
       })
         .on('error', reject)
@@ -103,16 +118,25 @@ export class RealCluster {
 }
 
 /** Starts two API servers that share an etcd, and waits until they are ready. */
-export async function startClusters(programs: Programs): Promise<AsyncDisposable & { readonly clusters: readonly [RealCluster, RealCluster] }> {
+export async function startClusters(
+  programs: Programs,
+): Promise<AsyncDisposable & { readonly folder: string; readonly clusters: readonly [RealCluster, RealCluster] }> {
   const [client = 0, peer = 0, first = 0, second = 0] = await freePorts(4)
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-kubernetes-'))
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' })
   writeFileSync(join(folder, 'key'), privateKey.export({ type: 'sec1', format: 'pem' }))
   writeFileSync(join(folder, 'tokens'), `${ADMIN_TOKEN},admin,admin,system:masters\n`)
   const url = `http://127.0.0.1:${client}`
-  const urls = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`, `--listen-peer-urls=http://127.0.0.1:${peer}`]
+  const urls = [
+    `--listen-client-urls=${url}`,
+    `--advertise-client-urls=${url}`,
+    `--listen-peer-urls=http://127.0.0.1:${peer}`,
+  ]
   const etcd = new TestProcess(programs.etcd, [`--data-dir=${join(folder, 'etcd')}`, '--unsafe-no-fsync', ...urls])
-  const clusters = [new RealCluster(programs, folder, url, first), new RealCluster(programs, folder, url, second)] as const
+  const clusters = [
+    new RealCluster(programs, folder, url, first),
+    new RealCluster(programs, folder, url, second),
+  ] as const
   const dispose = async (): Promise<void> => {
     await Promise.all([etcd.kill(), ...clusters.map(({ process }) => process.kill())])
     rmSync(folder, { recursive: true, force: true })
@@ -123,7 +147,15 @@ export async function startClusters(programs: Programs): Promise<AsyncDisposable
     await dispose()
     throw error
   }
-  return { clusters, [Symbol.asyncDispose]: dispose }
+  return { folder, clusters, [Symbol.asyncDispose]: dispose }
+}
+
+/** Copies the shipped kustomization into a folder, and enables the gateway as the guide says. @returns The folder. */
+export function withGateway(folder: string): string {
+  cpSync(inProject('deploy/kubernetes'), folder, { recursive: true })
+  const file = join(folder, 'kustomization.yaml')
+  writeFileSync(file, readFileSync(file, 'utf8').replace('# - gateway', '- gateway'))
+  return folder
 }
 
 function pathOf(resource: Resource): string {

@@ -1,4 +1,5 @@
 import { checkPartitionedDatacenter } from '../../federation/partitioned-datacenter.ts'
+import { checkTwoClusters } from '../../kubernetes/two-clusters.ts'
 import type { Check } from '../check.ts'
 
 /** Service discovery across datacenters, with real agents. */
@@ -7,5 +8,6 @@ export const check: Check = {
   title: 'services are discovered across datacenters, and local discovery is unaffected while one is partitioned',
   async run(size, report, signal) {
     await checkPartitionedDatacenter(size, report, signal)
+    await checkTwoClusters(size, report, signal)
   },
 }

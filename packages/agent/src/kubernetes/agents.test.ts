@@ -27,7 +27,12 @@ class World {
     return server
   }
 
-  async agent(name: string, server?: FakeApiServer, options: KubernetesOptions = {}, others: AgentOptions = {}): Promise<Agent> {
+  async agent(
+    name: string,
+    server?: FakeApiServer,
+    options: KubernetesOptions = {},
+    others: AgentOptions = {},
+  ): Promise<Agent> {
     const join = this.#agents.filter(({ node }) => !node.isClosed).map(({ node }) => node.address)
     const kubernetes = server && { export: true, import: true, kubeconfig: server.kubeconfig, ...options }
     const agent = await createAgent({ ...FAST, name, join, kubernetes, ...others })
@@ -37,17 +42,30 @@ class World {
   }
 }
 
-const webCluster = (...addresses: string[]): FakeCluster => new FakeCluster(exportedService('web'), sliceOf('web', addresses))
-const findings = ({ node }: Agent): string => node.findings().map(({ code, message }) => `${code}: ${message}`).join('\n')
-const healthy = ({ node }: Agent): string[] => node.catalog.view.instances('web-shop').filter(({ status }) => status === 'passing').map(({ host }) => host)
+const webCluster = (...addresses: string[]): FakeCluster =>
+  new FakeCluster(exportedService('web'), sliceOf('web', addresses))
+const findings = ({ node }: Agent): string =>
+  node
+    .findings()
+    .map(({ code, message }) => `${code}: ${message}`)
+    .join('\n')
+const healthy = ({ node }: Agent): string[] =>
+  node.catalog.view
+    .instances('web-shop')
+    .filter(({ status }) => status === 'passing')
+    .map(({ host }) => host)
 
 async function until(what: () => unknown, expected: unknown): Promise<void> {
-  const matches = (): boolean => (expected instanceof RegExp ? expected.test(String(what())) : JSON.stringify(what()) === JSON.stringify(expected))
+  const matches = (): boolean =>
+    expected instanceof RegExp ? expected.test(String(what())) : JSON.stringify(what()) === JSON.stringify(expected)
   await waitUntil(`${String(what)} is ${String(expected)}`, matches, { seen: what, timeoutMs: 60_000 })
 }
 
 function untilRouted(cluster: FakeCluster, ...addresses: string[]): Promise<void> {
-  return until(() => routesOf(cluster.slices, WEB), addresses.map((address) => `http ${address} 8080`))
+  return until(
+    () => routesOf(cluster.slices, WEB),
+    addresses.map((address) => `http ${address} 8080`),
+  )
 }
 
 /** Returns a function that tells whether a route has been missing at any moment since this call. */
@@ -81,7 +99,10 @@ describe.concurrent('agents in Kubernetes', () => {
     const server = await world.serve(cluster)
     server.forbidden.add('watch endpointslices').add('create services')
     const agent = await world.agent('a', server)
-    await until(() => findings(agent), /_API.*apiGroups: \[discovery.k8s.io\], resources: \[endpointslices\], verbs: \[watch\]/)
+    await until(
+      () => findings(agent),
+      /_API.*apiGroups: \[discovery.k8s.io\], resources: \[endpointslices\], verbs: \[watch\]/,
+    )
     server.forbidden.delete('watch endpointslices')
     await until(() => findings(agent), /^[^\n]*apiGroups: \[""\], resources: \[services\], verbs: \[create\] }$/)
     server.forbidden.clear()
@@ -147,9 +168,11 @@ describe.concurrent('agents in Kubernetes', () => {
     const [world, cluster] = [new World(context), webCluster('10.1.0.1')]
     const server = await world.serve(cluster)
     const observer = await world.agent('observer')
-    const start = (name: string): Promise<Agent> => world.agent(name, server, { import: false }, { restartGraceMs: 600_000 })
+    const start = (name: string): Promise<Agent> =>
+      world.agent(name, server, { import: false }, { restartGraceMs: 600_000 })
     const [a, b, c] = [await start('a'), await start('b'), await start('c')] as const
-    const exporters = ({ node }: Agent): number => node.catalog.view.instances('hearsay-kubernetes').filter(({ tags }) => tags.length > 0).length
+    const exporters = ({ node }: Agent): number =>
+      node.catalog.view.instances('hearsay-kubernetes').filter(({ tags }) => tags.length > 0).length
     await until(() => [a, b, c, observer].map(exporters), [3, 3, 3, 3])
     await a.leave({ restart: true })
     cluster.put(sliceOf('web', ['10.1.0.2']))
@@ -165,12 +188,17 @@ describe.concurrent('agents in Kubernetes', () => {
     await untilRouted(cluster, '10.1.0.1')
     const server = await world.serve(cluster)
     const second = await world.agent('b', server)
-    await until(() => second.node.catalog.view.instances('hearsay-kubernetes').filter(({ tags }) => tags.length === 2).length, 2)
+    await until(
+      () => second.node.catalog.view.instances('hearsay-kubernetes').filter(({ tags }) => tags.length === 2).length,
+      2,
+    )
     cluster.put(sliceOf('web', ['10.1.0.2']))
     await untilRouted(cluster, '10.1.0.2')
     const version = cluster.events.length
     await sleep(400)
-    context.expect([cluster.events.length, server.requests.filter((request) => request.startsWith('patch'))]).toEqual([version, []])
+    context
+      .expect([cluster.events.length, server.requests.filter((request) => request.startsWith('patch'))])
+      .toEqual([version, []])
     await first.leave()
     cluster.put(sliceOf('web', ['10.1.0.3']))
     await untilRouted(cluster, '10.1.0.3')
@@ -178,14 +206,21 @@ describe.concurrent('agents in Kubernetes', () => {
 
   it('report a conflict in every cluster, even in one that only exports', async (context) => {
     const [world, east] = [new World(context), webCluster('10.1.0.1')]
-    const west = new FakeCluster(exportedService('web', [{ ...HTTP, port: 81 }], { creationTimestamp: '2026-02-01T00:00:00Z' }))
-    const agents = [await world.agent('east', await world.serve(east)), await world.agent('west', await world.serve(west), { import: false })]
+    const west = new FakeCluster(
+      exportedService('web', [{ ...HTTP, port: 81 }], { creationTimestamp: '2026-02-01T00:00:00Z' }),
+    )
+    const agents = [
+      await world.agent('east', await world.serve(east)),
+      await world.agent('west', await world.serve(west), { import: false }),
+    ]
     await until(() => east.service(WEB)?.metadata.annotations?.['hearsay/conflict'], /the result is http:80/)
     const message = `shop/${WEB}: ${east.service(WEB)?.metadata.annotations?.['hearsay/conflict']}`
     for (const agent of agents) {
       await until(() => findings(agent), `ERR_KUBERNETES_CONFLICT: ${message}`)
       context.expect(agent.status().warnings).toMatchObject([{ code: 'ERR_KUBERNETES_CONFLICT', message }])
-      context.expect(diagnose(await gatherFindings(agent.node)).at(-1)).toMatchObject({ check: 'kubernetes', verdict: 'warning', message })
+      context
+        .expect(diagnose(await gatherFindings(agent.node)).at(-1))
+        .toMatchObject({ check: 'kubernetes', verdict: 'warning', message })
     }
   })
 

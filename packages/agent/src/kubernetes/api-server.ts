@@ -88,7 +88,10 @@ export class ApiServer {
       const send = (): void => {
         const request = (url.startsWith('https:') ? httpsRequest : httpRequest)(url, options, resolve)
         cancel = (error: Error) => request.destroy(error)
-        request.on('error', reject).on('close', () => clearTimeout(timer)).end(body)
+        request
+          .on('error', reject)
+          .on('close', () => clearTimeout(timer))
+          .end(body)
       }
       this.#config.applyToHTTPSOptions(options).then(send).catch(reject)
     })

@@ -25,7 +25,12 @@ const TICK_MS = 2000
 const MAX_PROBLEMS = 50
 
 /** Starts a controller, which runs until the signal aborts. It does not wait for the API server. */
-export async function startController(node: CatalogNodeApi, settings: KubernetesSettings, warn: (problem: Finding) => void, signal: AbortSignal): Promise<Controller> {
+export async function startController(
+  node: CatalogNodeApi,
+  settings: KubernetesSettings,
+  warn: (problem: Finding) => void,
+  signal: AbortSignal,
+): Promise<Controller> {
   setMaxListeners(0, signal) // one for each request
   const api = await ApiServer.configure(settings.kubeconfig, signal)
   return new Controller(node, settings, warn, api, signal)
@@ -53,7 +58,13 @@ export class Controller {
   #timer: NodeJS.Timeout | undefined
   #delayMs = BATCH_MS
 
-  constructor(node: CatalogNodeApi, settings: KubernetesSettings, warn: (problem: Finding) => void, api: ApiServer, signal: AbortSignal) {
+  constructor(
+    node: CatalogNodeApi,
+    settings: KubernetesSettings,
+    warn: (problem: Finding) => void,
+    api: ApiServer,
+    signal: AbortSignal,
+  ) {
     this.#node = node
     this.#settings = settings
     this.#warn = warn
@@ -114,15 +125,25 @@ export class Controller {
     this.#isExportDue = !isCurrent
     const tags = [...(this.#exporter.isCurrent ? ['export'] : []), ...(settings.import && isCurrent ? ['import'] : [])]
     catalog.register({ name: AGENTS, tags, meta: { cluster: cluster.name } })
-    const errors = [this.#services.error, this.#slices.error].flatMap((error) => (error === undefined ? [] : [problem('API', error)]))
+    const errors = [this.#services.error, this.#slices.error].flatMap((error) =>
+      error === undefined ? [] : [problem('API', error)],
+    )
     if (!isCurrent) this.#staleSince = new Map()
-    const imports = isCurrent ? this.#import(state, this.#others('import').some((name) => name < self), now) : []
+    const imports = isCurrent
+      ? this.#import(
+          state,
+          this.#others('import').some((name) => name < self),
+          now,
+        )
+      : []
     return [...errors, ...this.#exporter.problems, ...imports]
   }
 
   /** Returns the names of the cluster's other agents that currently export or import. */
   #others(role: 'export' | 'import'): string[] {
-    const agents = this.#node.catalog.view.instances(AGENTS).filter(({ meta }) => meta['cluster'] === this.#cluster().name)
+    const agents = this.#node.catalog.view
+      .instances(AGENTS)
+      .filter(({ meta }) => meta['cluster'] === this.#cluster().name)
     const working = agents.filter(({ tags, status }) => tags.includes(role) && status !== 'critical')
     return working.map(({ node }) => node.name).filter((name) => name !== this.#node.name)
   }
@@ -138,12 +159,21 @@ export class Controller {
     const datacenters = this.#remote.flatMap(({ name, state: copy, services }) =>
       copy === 'current' && services !== undefined ? [readSources(name, [...services.values()].flat(), namespace)] : [],
     )
-    if (isReady) datacenters.push(readSources(view.datacenter, view.nodes().flatMap(({ name }) => view.instancesOn(name)), namespace))
+    if (isReady)
+      datacenters.push(
+        readSources(
+          view.datacenter,
+          view.nodes().flatMap(({ name }) => view.instancesOn(name)),
+          namespace,
+        ),
+      )
     // A catalog can be ready and yet empty: after a seed has restarted, and before the other members have found it again.
-    const sources = datacenters.flatMap((datacenter) => datacenter.sources).filter(({ name, offers }) => {
-      if (offers.length > 0) this.#hasOffered.add(name)
-      return !name.endsWith('/catalog') || this.#hasOffered.has(name)
-    })
+    const sources = datacenters
+      .flatMap((datacenter) => datacenter.sources)
+      .filter(({ name, offers }) => {
+        if (offers.length > 0) this.#hasOffered.add(name)
+        return !name.endsWith('/catalog') || this.#hasOffered.has(name)
+      })
     const plan = planImports({ ...state, sources, now, expireAfterMs, staleSince: this.#staleSince })
     this.#staleSince = plan.staleSince
     if (!isImporter) return plan.problems.filter(({ code }) => code === 'ERR_KUBERNETES_CONFLICT')
@@ -154,7 +184,8 @@ export class Controller {
   /** Warns once about each problem, when it appears. */
   #report(all: Finding[]): void {
     const problems = all.slice(0, MAX_PROBLEMS)
-    if (all.length > MAX_PROBLEMS) problems.push(problem('SKIPPED', `there are ${all.length - MAX_PROBLEMS} more problems`))
+    if (all.length > MAX_PROBLEMS)
+      problems.push(problem('SKIPPED', `there are ${all.length - MAX_PROBLEMS} more problems`))
     const known = new Set(this.problems.map(({ message }) => message))
     this.problems = problems
     for (const one of problems) if (!known.has(one.message)) this.#warn(one)

@@ -60,7 +60,13 @@ export function digestOf(instances: readonly Pick<ServiceRegistration, 'id'>[]):
 function exportService({ metadata, spec }: KubeService, slices: readonly KubeSlice[]): ServiceRegistration[] | string {
   const { namespace, name, creationTimestamp: createdAt = '', annotations } = metadata
   const ports = (spec.ports ?? []).map(toPort)
-  const json = JSON.stringify({ namespace, name, createdAt, headless: spec.clusterIP === 'None', ports } satisfies Definition)
+  const json = JSON.stringify({
+    namespace,
+    name,
+    createdAt,
+    headless: spec.clusterIP === 'None',
+    ports,
+  } satisfies Definition)
   if (parseDefinition(json) === undefined) return 'it needs 1 to 100 ports, and a name that starts with a letter'
   const alias = annotations?.['hearsay/name']
   if (typeof alias === 'string' && !DNS_LABEL.test(alias)) return 'its annotation hearsay/name is not a DNS label'
@@ -73,7 +79,10 @@ function exportService({ metadata, spec }: KubeService, slices: readonly KubeSli
   for (const [index, { name: portName }] of ports.entries())
     for (const slice of slices) {
       const port = slice.ports?.map(toPort).find((candidate) => candidate.name === portName)?.port ?? 0
-      for (const { addresses: [address = ''], conditions } of port === 0 ? [] : (slice.endpoints ?? [])) {
+      for (const {
+        addresses: [address = ''],
+        conditions,
+      } of port === 0 ? [] : (slice.endpoints ?? [])) {
         const endpoint = `${id}.${portName}.${address.length > 39 ? shortHash(address) : address}.${port}`
         const status = conditions?.ready === false ? 'critical' : 'passing'
         if (status === 'critical' && instances.has(endpoint)) continue // an endpoint can be in two slices while it moves

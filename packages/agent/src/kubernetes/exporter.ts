@@ -37,7 +37,8 @@ export class Exporter {
       this.#staleSince ??= now
       return
     }
-    if (this.#listed !== undefined && this.#listed.name !== cluster.name) this.#catalog.deregisterNode(this.#listed.name)
+    if (this.#listed !== undefined && this.#listed.name !== cluster.name)
+      this.#catalog.deregisterNode(this.#listed.name)
     this.#listed = { ...cluster, services }
     this.#staleSince = undefined
   }

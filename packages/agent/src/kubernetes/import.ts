@@ -81,7 +81,8 @@ function planService({ key, service, slices, stale, offers }: Import, input: Imp
   const definitions = new Map(offers.map(({ source, definition }) => [source, definition]))
   for (const slice of stale) {
     const definition = parseDefinition(slice.metadata.annotations?.[DEFINITION])
-    if (definition !== undefined && keyOf({ metadata: definition }) === key) definitions.set(sourceOf(slice), definition)
+    if (definition !== undefined && keyOf({ metadata: definition }) === key)
+      definitions.set(sourceOf(slice), definition)
   }
   const merged = definitions.size === 0 ? undefined : mergeDefinitions(definitions)
   if (typeof merged?.conflict === 'string') plan.problems.push(problem('CONFLICT', `${key}: ${merged.conflict}`))
@@ -100,7 +101,8 @@ function planService({ key, service, slices, stale, offers }: Import, input: Imp
   const wanted = buildService(merged, merged.conflict)
   if (service === undefined) return write('create', 'services', wanted)
   if ((service.spec.clusterIP === 'None') !== merged.headless) return write('delete', 'services', service) // immutable
-  if (!isDeepStrictEqual(serviceContent(service), serviceContent(wanted))) write('patch', 'services', at(service, wanted))
+  if (!isDeepStrictEqual(serviceContent(service), serviceContent(wanted)))
+    write('patch', 'services', at(service, wanted))
 
   const declared = new Set(merged.ports.map(describePort))
   const unused = new Map(slices.map((slice) => [slice.metadata.name, slice]))
@@ -115,7 +117,10 @@ function planService({ key, service, slices, stale, offers }: Import, input: Imp
       const old = unused.get(slice.metadata.name)
       unused.delete(slice.metadata.name)
       if (old === undefined) write('create', 'endpointslices', slice)
-      else if (input.now - syncTimeOf(old) >= input.expireAfterMs / 3 || !isDeepStrictEqual(sliceContent(old), sliceContent(slice)))
+      else if (
+        input.now - syncTimeOf(old) >= input.expireAfterMs / 3 ||
+        !isDeepStrictEqual(sliceContent(old), sliceContent(slice))
+      )
         write('patch', 'endpointslices', at(old, slice))
     }
   }
@@ -125,7 +130,10 @@ function planService({ key, service, slices, stale, offers }: Import, input: Imp
 function buildService({ namespace, name, headless, ports }: Definition, conflict: string | null): KubeService {
   const labels = { [MANAGED_BY.services]: MANAGER }
   const spec = { ports: [...ports], ipFamilyPolicy: 'PreferDualStack', ...(headless && { clusterIP: 'None' }) }
-  return { metadata: { namespace, name, labels, ...(conflict !== null && { annotations: { [CONFLICT]: conflict } }) }, spec }
+  return {
+    metadata: { namespace, name, labels, ...(conflict !== null && { annotations: { [CONFLICT]: conflict } }) },
+    spec,
+  }
 }
 
 /** Returns `wanted` as a patch for this version of an object. Null removes an annotation. */

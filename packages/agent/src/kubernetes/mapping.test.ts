@@ -15,7 +15,15 @@ const NEWER = { creationTimestamp: '2026-02-01T00:00:00Z' }
 
 function listed(registrations: readonly ServiceRegistration[]): readonly ServiceInstance[] {
   const table = new CatalogTable('dc1', () => 0)
-  const defaults = { address: '', port: 0, tags: [], meta: {}, checks: [], weights: { passing: 1, warning: 1 }, taggedAddresses: {} }
+  const defaults = {
+    address: '',
+    port: 0,
+    tags: [],
+    meta: {},
+    checks: [],
+    weights: { passing: 1, warning: 1 },
+    taggedAddresses: {},
+  }
   const services = registrations.map((one) => ({ ...defaults, id: one.name, ...one }) as Service)
   table.set({ name: 'k', id: '', address: '10.96.0.1', meta: {}, taggedAddresses: {}, checks: [] }, services)
   return table.instancesOn('k')
@@ -27,7 +35,8 @@ function source(datacenter: string, ...objects: (KubeService | KubeSlice)[]): So
   return readSources(datacenter, listed([...services, manifestOf(services, true)]), 'shop').sources[0] as Source
 }
 
-const web = (datacenter: string, ...addresses: string[]): Source => source(datacenter, exportedService('web'), sliceOf('web', addresses))
+const web = (datacenter: string, ...addresses: string[]): Source =>
+  source(datacenter, exportedService('web'), sliceOf('web', addresses))
 
 class Importer {
   readonly cluster: FakeCluster
@@ -40,7 +49,14 @@ class Importer {
 
   plan(...sources: Source[]): ImportPlan {
     const { services, slices } = this.cluster
-    const plan = planImports({ services, slices, sources, now: this.now, expireAfterMs: EXPIRE_MS, staleSince: this.staleSince })
+    const plan = planImports({
+      services,
+      slices,
+      sources,
+      now: this.now,
+      expireAfterMs: EXPIRE_MS,
+      staleSince: this.staleSince,
+    })
     this.staleSince = plan.staleSince
     return plan
   }
@@ -64,7 +80,10 @@ describe('the export', () => {
   const instancesOf = (...objects: (KubeService | KubeSlice)[]): string[] =>
     exportCluster(new FakeCluster(...objects))
       .services.filter(({ name }) => name !== EXPORTS)
-      .map(({ name, address, port, checks, replicate }) => `${name} ${address} ${port} ${checks?.[0]?.status} ${replicate}`)
+      .map(
+        ({ name, address, port, checks, replicate }) =>
+          `${name} ${address} ${port} ${checks?.[0]?.status} ${replicate}`,
+      )
 
   it('lists each port of each endpoint that declares it, with its readiness', () => {
     const slices = [sliceOf('web', ['10.0.0.1', '!10.0.0.2']), sliceOf('web', ['fd00::1'], [METRICS], 'b')]
@@ -83,16 +102,26 @@ describe('the export', () => {
 
   it('takes the name and the tags from annotations, and ignores other Services', () => {
     const annotations = { 'hearsay/export': 'true', 'hearsay/name': 'www', 'hearsay/tags': 'a, b=c' }
-    const objects = [exportedService('web', [HTTP], { annotations }), exportedService('db', [HTTP], { annotations: {} })]
-    const { services } = exportCluster(new FakeCluster(...objects, sliceOf('web', ['10.0.0.1']), sliceOf('db', ['10.0.0.2'])))
+    const objects = [
+      exportedService('web', [HTTP], { annotations }),
+      exportedService('db', [HTTP], { annotations: {} }),
+    ]
+    const { services } = exportCluster(
+      new FakeCluster(...objects, sliceOf('web', ['10.0.0.1']), sliceOf('db', ['10.0.0.2'])),
+    )
     expect(services).toMatchObject([{ name: EXPORTS }, { name: 'www', tags: ['a', 'b=c'] }])
   })
 
   it('reports the Services that it cannot export, and exports the others', () => {
     const named = exportedService('bad', [HTTP], { annotations: { 'hearsay/export': 'true', 'hearsay/name': 'a b' } })
-    const { services, problems } = exportCluster(new FakeCluster(named, exportedService('bare', []), exportedService('web')))
+    const { services, problems } = exportCluster(
+      new FakeCluster(named, exportedService('bare', []), exportedService('web')),
+    )
     expect(services.map(({ id }) => id)).toEqual(['web.shop'])
-    expect(problems).toMatchObject([{ message: expect.stringMatching(/shop\/bad.*DNS label/) }, { message: expect.stringMatching(/shop\/bare.*ports/) }])
+    expect(problems).toMatchObject([
+      { message: expect.stringMatching(/shop\/bad.*DNS label/) },
+      { message: expect.stringMatching(/shop\/bare.*ports/) },
+    ])
   })
 
   it('never contains what was imported', () => {
@@ -120,14 +149,22 @@ describe('a source', () => {
 
   it('offers the tagged services that run outside Kubernetes, and reports invalid names and addresses', () => {
     const tags = ['kubernetes-import']
-    const db = (id: string, address: string, port = 5432): ServiceRegistration => ({ name: 'DB', id, address, port, tags })
+    const db = (id: string, address: string, port = 5432): ServiceRegistration => ({
+      name: 'DB',
+      id,
+      address,
+      port,
+      tags,
+    })
     const { sources, problems } = readSources(
       'dc1',
       listed([
         db('1', '10.0.0.1'),
         { ...db('2', 'FD00:0::2', 6000), meta: { 'kubernetes-service-port': '5432' } },
         { ...db('3', '10.0.0.3', 5433), checks: [{ id: 'c', status: 'critical' }] },
-        ...['db.example.com', '127.0.0.1', '169.254.169.254', 'fe80::1', '0.0.0.0', '224.0.0.1'].map((host) => db(host, host)),
+        ...['db.example.com', '127.0.0.1', '169.254.169.254', 'fe80::1', '0.0.0.0', '224.0.0.1'].map((host) =>
+          db(host, host),
+        ),
         { ...db('untagged', '10.0.0.4'), tags: [] },
         { ...db('exported', '10.0.0.5'), meta: { 'kubernetes-service': 'db.shop' } },
         ...['my_db', '1db', '../secrets', 'x'.repeat(64)].map((name) => ({ name, port: 1, tags })),
@@ -138,7 +175,11 @@ describe('a source', () => {
     expect(problems).toHaveLength(5)
     const importer = new Importer()
     expect(importer.settle(...sources)).toEqual([expect.stringContaining('shop/db omits 6 of the endpoints')])
-    expect(importer.routes('db')).toEqual(['tcp-5432 10.0.0.1 5432', 'tcp-5432 fd00::2 6000', 'tcp-5433 !10.0.0.3 5433'])
+    expect(importer.routes('db')).toEqual([
+      'tcp-5432 10.0.0.1 5432',
+      'tcp-5432 fd00::2 6000',
+      'tcp-5433 !10.0.0.3 5433',
+    ])
     expect(importer.cluster.services).toHaveLength(2)
   })
 })
@@ -185,7 +226,10 @@ describe('the import', () => {
     const { writes } = importer.plan(web('dc2', '10.2.0.1'))
     expect(writes).toMatchObject([{ verb: 'create', resource: 'services' }])
     const service = writes[0]?.object as KubeService
-    importer.cluster.put({ ...service, metadata: { ...service.metadata, creationTimestamp: new Date(importer.now).toISOString() } })
+    importer.cluster.put({
+      ...service,
+      metadata: { ...service.metadata, creationTimestamp: new Date(importer.now).toISOString() },
+    })
     expect(importer.plan().writes).toEqual([])
     importer.now += 30_000
     expect(importer.plan().writes).toMatchObject([{ verb: 'delete' }])
@@ -199,7 +243,9 @@ describe('the import', () => {
     const syncedAt = new Date(importer.now).toISOString()
     importer.settle()
     importer.now += EXPIRE_MS - 1
-    expect(importer.settle()).toEqual([expect.stringContaining(`dc2/k is not synchronized: its imported endpoints are from ${syncedAt}`)])
+    expect(importer.settle()).toEqual([
+      expect.stringContaining(`dc2/k is not synchronized: its imported endpoints are from ${syncedAt}`),
+    ])
     expect(importer.cluster.slices[0]?.metadata.annotations?.['hearsay/synced-at']).toBe(syncedAt)
     importer.now += 1
     importer.settle()
@@ -231,14 +277,22 @@ describe('conflicting definitions', () => {
   const older = source('dc2', exportedService('web'), sliceOf('web', ['10.2.0.1']))
   const ports = [{ ...HTTP, port: 81 }, METRICS]
   const newer = source('dc1', exportedService('web', ports, NEWER), sliceOf('web', ['10.1.0.1'], ports))
-  const conflictOf = ({ cluster }: Importer): unknown => cluster.service(WEB)?.metadata.annotations?.['hearsay/conflict']
+  const conflictOf = ({ cluster }: Importer): unknown =>
+    cluster.service(WEB)?.metadata.annotations?.['hearsay/conflict']
 
   it('resolve to the same Service in any order, and a port routes only to endpoints that declare it', () => {
-    const histories = [[[older, newer]], [[newer, older]], [[newer], [newer, older]], [[newer], [older]], [[older], [newer]]]
+    const histories = [
+      [[older, newer]],
+      [[newer, older]],
+      [[newer], [newer, older]],
+      [[newer], [older]],
+      [[older], [newer]],
+    ]
     for (const history of histories) {
       const importer = new Importer()
       const problems = history.map((sources) => importer.settle(...sources)).at(-1)
-      const conflict = 'dc2/k declares http:80/TCP; dc1/k declares http:81/TCP, metrics:9090/TCP; the result is http:80/TCP, metrics:9090/TCP'
+      const conflict =
+        'dc2/k declares http:80/TCP; dc1/k declares http:81/TCP, metrics:9090/TCP; the result is http:80/TCP, metrics:9090/TCP'
       expect([problems, conflictOf(importer)]).toEqual([[`shop/${WEB}: ${conflict}`], conflict])
       expect(importer.cluster.service(WEB)?.spec.ports).toEqual([HTTP, METRICS])
       expect(importer.routes()).toEqual(['http 10.2.0.1 8080', 'metrics 10.1.0.1 9090'])

@@ -20,15 +20,28 @@ export interface KubernetesOptions {
 export type KubernetesSettings = { readonly [K in keyof KubernetesOptions]-?: NonNullable<KubernetesOptions[K]> }
 
 /** The defaults of {@link KubernetesOptions}. */
-export const KUBERNETES_DEFAULTS: KubernetesSettings = { export: false, import: false, kubeconfig: '', namespace: 'default', expireAfterMs: 300_000 }
+export const KUBERNETES_DEFAULTS: KubernetesSettings = {
+  export: false,
+  import: false,
+  kubeconfig: '',
+  namespace: 'default',
+  expireAfterMs: 300_000,
+}
 
 /** Validates the options and fills in the defaults. @throws {HearsayError} `ERR_BAD_OPTION` */
 export function checkKubernetes(options: KubernetesOptions): KubernetesSettings {
-  checkOptionTypes(options, { export: ['boolean'], import: ['boolean'], kubeconfig: ['string'], namespace: ['string'], expireAfterMs: ['number'] })
+  checkOptionTypes(options, {
+    export: ['boolean'],
+    import: ['boolean'],
+    kubeconfig: ['string'],
+    namespace: ['string'],
+    expireAfterMs: ['number'],
+  })
   const given = Object.entries(options).filter(([, value]) => value !== undefined)
   const settings = { ...KUBERNETES_DEFAULTS, ...Object.fromEntries(given) }
   checkDelay('kubernetes.expireAfterMs', settings.expireAfterMs)
-  if (settings.expireAfterMs < 1000) throw invalid(`expireAfterMs is ${settings.expireAfterMs}, but must be at least 1000`)
+  if (settings.expireAfterMs < 1000)
+    throw invalid(`expireAfterMs is ${settings.expireAfterMs}, but must be at least 1000`)
   if (!DNS_LABEL.test(settings.namespace)) throw invalid(`"${settings.namespace}" is not the name of a namespace`)
   if (!settings.export && !settings.import) throw invalid('set export or import to true, or both')
   return settings

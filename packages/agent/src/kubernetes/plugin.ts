@@ -21,9 +21,9 @@ function kubernetes(settings: KubernetesSettings): Plugin {
         controller = await startController(context.node as unknown as CatalogNodeApi, settings, warn, stop.signal)
       })
       context.hook('leave', () => {
- stop.abort()
- return controller?.leave()
-})
+        stop.abort()
+        return controller?.leave()
+      })
       context.hook('closing', () => stop.abort())
       context.diagnose(() => controller?.problems ?? [])
       return {}

@@ -29,11 +29,20 @@ export function buildSlices(
 ): { slices: KubeSlice[]; problems: Finding[] } {
   const { namespace, name } = definition
   const labels = { [MANAGED_BY.endpointslices]: MANAGER, [SERVICE_NAME]: name }
-  const annotations = { [SOURCE]: source, [DEFINITION]: JSON.stringify(definition), [SYNCED_AT]: new Date(now).toISOString() }
+  const annotations = {
+    [SOURCE]: source,
+    [DEFINITION]: JSON.stringify(definition),
+    [SYNCED_AT]: new Date(now).toISOString(),
+  }
   const slices: KubeSlice[] = []
   const add = (sliceName: string, addressType: string, ports: Port[], members: readonly Endpoint[]): void => {
     const entries = members.map(({ address, ready }) => ({ addresses: [address], conditions: { ready } }))
-    slices.push({ metadata: { namespace, name: sliceName, labels, annotations }, addressType, ports, endpoints: entries })
+    slices.push({
+      metadata: { namespace, name: sliceName, labels, annotations },
+      addressType,
+      ports,
+      endpoints: entries,
+    })
   }
   const refused: string[] = []
   const usable = endpoints.flatMap((endpoint) => {

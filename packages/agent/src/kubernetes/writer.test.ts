@@ -4,10 +4,16 @@ import { ApiError } from './api-server.ts'
 import type { Write } from './import.ts'
 import { Writer } from './writer.ts'
 
-const write = (verb: Write['verb'], name: string): Write => ({ verb, resource: 'services', object: { metadata: { namespace: 'shop', name } } })
+const write = (verb: Write['verb'], name: string): Write => ({
+  verb,
+  resource: 'services',
+  object: { metadata: { namespace: 'shop', name } },
+})
 
 /** Returns a writer, and a function that submits a plan and returns the names that were sent. */
-function setUp(status: (name: string) => number = () => 200): [Writer, (writes: Write[], now: number, isStandby?: boolean) => Promise<string[]>] {
+function setUp(
+  status: (name: string) => number = () => 200,
+): [Writer, (writes: Write[], now: number, isStandby?: boolean) => Promise<string[]>] {
   const sent: string[] = []
   const send = ({ object: { metadata } }: Write): Promise<void> => {
     sent.push(metadata.name)
@@ -49,6 +55,7 @@ it('does not let failing writes starve a new one', async () => {
 it('reports a version conflict only if it persists', async () => {
   const [writer, submit] = setUp(() => 409)
   const counts = []
-  for (const now of [0, 60_000, 120_000]) counts.push(await submit([write('create', 'web')], now).then(() => writer.problems.length))
+  for (const now of [0, 60_000, 120_000])
+    counts.push(await submit([write('create', 'web')], now).then(() => writer.problems.length))
   expect(counts).toEqual([0, 0, 1])
 })

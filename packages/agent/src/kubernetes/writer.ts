@@ -47,18 +47,26 @@ export class Writer {
       const key = `${write.verb} ${write.resource} ${keyOf(write.object)} ${write.object.metadata.resourceVersion}`
       const pending = previous.get(key) ?? { since: now, notBefore: now, attempts: 0 }
       this.#pending.set(key, pending)
-      return now >= Math.max(pending.notBefore, pending.since + (isStandby ? STANDBY_MS : 0)) ? [{ write, pending }] : []
+      return now >= Math.max(pending.notBefore, pending.since + (isStandby ? STANDBY_MS : 0))
+        ? [{ write, pending }]
+        : []
     })
     if (this.#isBusy || due.length === 0) return
     this.#isBusy = true
     const batch = due.sort((a, b) => a.pending.attempts - b.pending.attempts).slice(0, MAX_CONCURRENT_WRITES)
     const send = (isDeletion: boolean): Promise<unknown> =>
-      Promise.all(batch.filter(({ write }) => (write.verb === 'delete') === isDeletion).map(({ write, pending }) => this.#send(write, pending, now)))
+      Promise.all(
+        batch
+          .filter(({ write }) => (write.verb === 'delete') === isDeletion)
+          .map(({ write, pending }) => this.#send(write, pending, now)),
+      )
     // Replacements are created first.
-    void send(false).then(() => send(true)).then(() => {
-      this.#isBusy = false
-      return this.#onIdle()
-    })
+    void send(false)
+      .then(() => send(true))
+      .then(() => {
+        this.#isBusy = false
+        return this.#onIdle()
+      })
   }
 
   async #send(write: Write, pending: Pending, now: number): Promise<void> {
@@ -70,7 +78,10 @@ export class Writer {
       const status = error instanceof ApiError ? error.status : 0
       const isRace = status === 409 || (status === 404 && write.verb !== 'create')
       if (isRace && pending.attempts < 3) return
-      pending.problem = problem('API', `cannot ${write.verb} ${write.resource} ${keyOf(write.object)}: ${errorMessage(error)}`)
+      pending.problem = problem(
+        'API',
+        `cannot ${write.verb} ${write.resource} ${keyOf(write.object)}: ${errorMessage(error)}`,
+      )
     }
   }
 }

@@ -1,4 +1,4 @@
-# A three-node cluster. Requires the "hearsay" image (../Dockerfile) and a secret with the cluster key: see ../README.md.
+# Three agents. They need the "hearsay" image (../../Dockerfile) and a secret with the cluster key: see ../../README.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -50,6 +50,7 @@ spec:
     spec:
       # Otherwise Kubernetes injects HEARSAY_* variables for the service, which the agent reads as settings.
       enableServiceLinks: false
+      automountServiceAccountToken: false
       # On SIGTERM the agent hands over its data and leaves. Allow leaveTimeoutMs (default: 10 s) plus 20 s.
       terminationGracePeriodSeconds: 30
       securityContext:
