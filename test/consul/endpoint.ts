@@ -45,6 +45,9 @@ export class Endpoint {
     // Quoting keeps all digits of a 64-bit number.
     const value: unknown = isJson ? JSON.parse(raw.replaceAll(/(?<="Flags": ?)\d+/g, '"$&"')) : raw.trim()
     for (const [name, at] of Object.entries(save)) this.#saved.set(name, String(valueAt(value, at.split('.'))))
+    // Consul lists each service's tags in the random order of a Go map.
+    if (isJson && path.startsWith('/v1/catalog/services'))
+      for (const tags of Object.values(value as Record<string, string[]>)) tags.sort()
     const present = response.statusCode === 200 || response.statusCode === 404 ? REQUIRED_HEADERS : []
     const selected = only?.map((at) => [at, valueAt(value, at.split('.'))] as const)
     return {

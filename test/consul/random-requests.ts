@@ -21,8 +21,8 @@ export function randomRequests(seed: number, writes: number): DiffRequest[] {
     ...put('session/create', { Name: name, LockDelay: '0s', Behavior: pick(['release', 'delete']) }),
     save: { [name]: 'ID' },
   })
-  const register = (ID = pick(IDS)): DiffRequest =>
-    put('agent/service/register?replace-existing-checks=true', {
+  const register = (ID = pick(IDS), query = ''): DiffRequest =>
+    put(`agent/service/register${query}`, {
       ...{ ID, Name: NAMES[IDS.indexOf(ID) % NAMES.length], Port: 8000 + int(3), Tags: some(TAGS) },
       ...{ Address: pick(['', '10.0.0.1', '10.0.0.2']), Meta: pick([{}, { zone: 'a' }, { zone: 'b' }]) },
       Checks: [{ TTL: '1h', Status: pick(STATUSES) }].slice(int(2)),
@@ -39,7 +39,12 @@ export function randomRequests(seed: number, writes: number): DiffRequest[] {
 
   const catalogWrites: readonly (() => DiffRequest[])[] = [
     () => [register()],
-    () => [register()],
+    // Only Consul would end maintenance mode here, which is a documented difference.
+    (id = pick(IDS)) => [
+      register(id),
+      put(`agent/service/maintenance/${id}?enable=false`),
+      register(id, '?replace-existing-checks=true'),
+    ],
     (id = pick(IDS)) => [register(id), put(`agent/service/deregister/${id}`)],
     (id = pick(IDS)) => [register(id), put(`agent/service/maintenance/${id}?enable=${pick([true, false])}&reason=r`)],
     () => [put(`agent/maintenance?enable=${int(4) === 0}`)],
