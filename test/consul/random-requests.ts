@@ -21,9 +21,12 @@ export function randomRequests(seed: number, writes: number): DiffRequest[] {
     ...put('session/create', { Name: name, LockDelay: '0s', Behavior: pick(['release', 'delete']) }),
     save: { [name]: 'ID' },
   })
+  // Tags change only with a deregistration, because Consul does not update the copy that a check has of them.
+  const tags = new Map(IDS.map((id) => [id, some(TAGS)]))
+  const deregister = (id: string): DiffRequest => (tags.set(id, some(TAGS)), put(`agent/service/deregister/${id}`))
   const register = (ID = pick(IDS), query = ''): DiffRequest =>
     put(`agent/service/register${query}`, {
-      ...{ ID, Name: NAMES[IDS.indexOf(ID) % NAMES.length], Port: 8000 + int(3), Tags: some(TAGS) },
+      ...{ ID, Name: NAMES[IDS.indexOf(ID) % NAMES.length], Port: 8000 + int(3), Tags: tags.get(ID) },
       ...{ Address: pick(['', '10.0.0.1', '10.0.0.2']), Meta: pick([{}, { zone: 'a' }, { zone: 'b' }]) },
       Checks: [{ TTL: '1h', Status: pick(STATUSES) }].slice(int(2)),
     })
@@ -45,7 +48,7 @@ export function randomRequests(seed: number, writes: number): DiffRequest[] {
       put(`agent/service/maintenance/${id}?enable=false`),
       register(id, '?replace-existing-checks=true'),
     ],
-    (id = pick(IDS)) => [register(id), put(`agent/service/deregister/${id}`)],
+    (id = pick(IDS)) => [register(id), deregister(id)],
     (id = pick(IDS)) => [register(id), put(`agent/service/maintenance/${id}?enable=${pick([true, false])}&reason=r`)],
     () => [put(`agent/maintenance?enable=${int(4) === 0}`)],
     (id = pick(IDS)) => [

@@ -48,7 +48,7 @@ export function catalogRoutes(reads: CatalogReads): ConsulRoute[] {
     route('/v1/health/checks/', oneService, (selection, request) => {
       const instances = selection.instances(selection.view.instances(request.rest))
       const checks = instances.flatMap((instance) => checksJson(instance.node, instance))
-      return applyFilter(request, checks, SHAPES.check)
+      return applyFilter(request, checks.sort(byNodeAndId), SHAPES.check)
     }),
     route('/v1/health/node/', oneNode, (selection, request) => {
       const node = selection.view.node(request.rest)
@@ -142,5 +142,10 @@ async function nodeServices(
 function checksOn(selection: CatalogSelection, node: CatalogNode): CheckJson[] {
   const instances = selection.instances(selection.view.instancesOn(node.name))
   const checks = [...checksJson(node), ...instances.flatMap((instance) => checksJson(node, instance))]
-  return checks.sort((a, b) => (a.CheckID.toLowerCase() < b.CheckID.toLowerCase() ? -1 : 1))
+  return checks.sort(byNodeAndId)
+}
+
+function byNodeAndId(a: CheckJson, b: CheckJson): number {
+  if (a.Node !== b.Node) return a.Node < b.Node ? -1 : 1
+  return a.CheckID.toLowerCase() < b.CheckID.toLowerCase() ? -1 : 1
 }
