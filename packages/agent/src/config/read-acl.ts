@@ -37,5 +37,7 @@ function readToken(name: string, token: (AclToken & { readonly secretFile?: stri
   const { secretFile, ...others } = token ?? { rules: [] }
   if (others.secret !== undefined || (secretFile === undefined) === (others.secretSha256 === undefined))
     throw new Error(`acl: the token "${name}" needs either "secretFile" or "secretSha256"`)
-  return secretFile === undefined ? others : { ...others, secret: readFileSync(String(secretFile), 'utf8').trim() }
+  if (secretFile === undefined) return others
+  if (typeof secretFile !== 'string') throw new Error(`acl: "secretFile" of the token "${name}" must be a path`)
+  return { ...others, secret: readFileSync(secretFile, 'utf8').trim() }
 }

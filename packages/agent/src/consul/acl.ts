@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto'
 import { HearsayError } from 'hearsay'
 import { checkOptionTypes } from 'hearsay/internal'
-import type { AgentAccess } from '../access/agent-access.ts'
 import { type AclResource, ConsulError, type ConsulRequest, type Permissions } from './route.ts'
 
 /**
@@ -85,6 +84,12 @@ const ALL_RULES = RESOURCES.map((resource) => `${resource}::write`)
 const OWNER = new RulePermissions(ALL_RULES, 'agent')
 const OPEN = new RulePermissions(ALL_RULES)
 
+/** The agent's own tokens, which allow everything. */
+interface OwnTokens {
+  readonly isHttpOpen: boolean
+  hasToken(token: string): boolean
+}
+
 /** The permissions of one identity, by where its request comes from. */
 type ByOrigin = Readonly<Record<'loopback' | 'remote', Permissions>>
 
@@ -106,7 +111,8 @@ export class Acl {
       loopback: new RulePermissions([...rules, ...anonymous, ...anonymousRemote], name),
       remote: new RulePermissions([...rules, ...anonymousRemote], name),
     })
-    this.hosts = hosts.map((host) => String(host).toLowerCase())
+    if (hosts.some((host) => typeof host !== 'string')) throw badAcl('"hosts" must be a list of host names')
+    this.hosts = hosts.map((host) => host.toLowerCase())
     this.#anonymous = grant([])
     this.#isLoopbackOpen = options.openLoopback === true
     for (const [name, token] of Object.entries(tokens)) {
@@ -119,7 +125,7 @@ export class Acl {
   }
 
   /** @throws ConsulError 403 for an unknown token. */
-  permissionsOf(request: Pick<ConsulRequest, 'query' | 'headers' | 'isLoopback'>, access: AgentAccess): Permissions {
+  permissionsOf(request: Pick<ConsulRequest, 'query' | 'headers' | 'isLoopback'>, access: OwnTokens): Permissions {
     const token = tokenOf(request)
     const origin = request.isLoopback ? 'loopback' : 'remote'
     const isOpen = access.isHttpOpen || (request.isLoopback && this.#isLoopbackOpen)

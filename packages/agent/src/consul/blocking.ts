@@ -84,23 +84,23 @@ export class BlockingQueries {
   ): Promise<void> {
     const waitMs = waitParam(request)
     const { signal } = request
-    let [isOver, isDirty] = [signal.aborted, false]
+    const state = { isOver: signal.aborted, isDirty: false }
     let resume = (): void => {}
     const end = (): void => {
-      isOver = true
+      state.isOver = true
       resume()
     }
     const recheck = (): void => {
-      isDirty = true
+      state.isDirty = true
       resume()
     }
     const unsubscribe = subscribe(() => this.#schedule(recheck))
     const deadline = setTimeout(end, Math.ceil(waitMs + (Math.random() * waitMs) / 16))
     signal.addEventListener('abort', end)
     try {
-      while (!isOver && !(await hasChanged())) {
-        if (!isDirty && !isOver) await this.#park((resolve) => (resume = resolve))
-        isDirty = false
+      while (!state.isOver && !(await hasChanged())) {
+        if (!state.isDirty && !state.isOver) await this.#park((resolve) => (resume = resolve))
+        state.isDirty = false
       }
     } finally {
       clearTimeout(deadline)

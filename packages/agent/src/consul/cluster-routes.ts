@@ -114,7 +114,7 @@ async function join(request: ConsulRequest, node: HearsayNode, api: ConsulContex
   const address = requireRest(request, 'address')
   const { joined, failed } = await pool.join(pool === node ? address : withPort(address))
   if (joined.length > 0) return {}
-  throw new ConsulError(500, failed.map(({ address, reason }) => `Failed to join ${address}: ${reason}`).join('\n'))
+  throw new ConsulError(500, failed.map((each) => `Failed to join ${each.address}: ${each.reason}`).join('\n'))
 }
 
 async function forceLeave(request: ConsulRequest, lan: HearsayNode, api: ConsulContext): Promise<ConsulResponse> {

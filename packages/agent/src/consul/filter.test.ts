@@ -58,12 +58,15 @@ describe('filters', () => {
   it('lets other work run during a long evaluation', async () => {
     let hasYielded = false
     setImmediate(() => (hasYielded = true))
-    await run('ID matches "^(a+)+$"', Array(300).fill({ ID: `${'a'.repeat(500)}!` }))
+    await run(
+      'ID matches "^(a+)+$"',
+      Array.from({ length: 300 }, () => ({ ID: `${'a'.repeat(500)}!` })),
+    )
     expect(hasYielded).toBe(true)
   })
 
   it('combines random matches as sets combine', async () => {
-    const where = (test: (id: string) => boolean): string => [...'abc'].filter(test).join('')
+    const where = (test: (id: string) => boolean): string => ['a', 'b', 'c'].filter(test).join('')
     const { tree } = fc.letrec<{ tree: readonly [string, string] }>((tie) => ({
       tree: fc.oneof(
         { maxDepth: 4 },
@@ -80,7 +83,14 @@ describe('filters', () => {
   })
 
   it('evaluates or refuses any sequence of tokens', async () => {
-    const words = [...MATCHES.flatMap(([text]) => text.split(' ')), 'and', 'or', ...'()[]."`\\', '__proto__', '-1.5']
+    const words = [
+      ...MATCHES.flatMap(([text]) => text.split(' ')),
+      'and',
+      'or',
+      ...'()[]."`\\'.split(''),
+      '__proto__',
+      '-1.5',
+    ]
     const token = fc.oneof({ weight: 9, arbitrary: fc.constantFrom(...words) }, fc.string({ unit: 'binary' }))
     const isHandled = (tokens: string[], separator: string): Promise<boolean> =>
       run(tokens.join(separator)).then(

@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isLoopback, parseIp } from 'hearsay/internal/base'
+import { isLoopback as isLoopbackIp, parseIp } from 'hearsay/internal/base'
 import { foreignHostProblem, foreignOriginProblem } from '../http/browser-guard.ts'
 import type { RequestTimer } from '../metrics/request-times.ts'
 import { responseBody } from './response-body.ts'
@@ -73,7 +73,7 @@ export class HttpTransport {
     if (known !== undefined) return known
     const address = (socket.remoteAddress ?? '').replace(/^::ffff:/, '')
     const ip = parseIp(address)
-    const isLocal = ip !== undefined && isLoopback(ip)
+    const isLocal = ip !== undefined && isLoopbackIp(ip)
     const isExcess = !isLocal && this.#countClient(address, 1) > MAX_CONNECTIONS_PER_CLIENT
     const connection = { isLoopback: isLocal, isExcess, closed: new AbortController(), requests: 0 }
     setMaxListeners(0, connection.closed.signal)
