@@ -7,7 +7,7 @@ import { Cluster } from './versus-consul/cluster.ts'
 import { LOADS } from './versus-consul/loads.ts'
 
 /**
- * `npm run bench -- versus-consul [answers] [failure]`: compares three agents with a Consul server and two clients, each
+ * `npm run bench -- versus-consul [answers] [SIGKILL] [SIGSTOP]`: compares three agents with a Consul server and two clients, each
  * with 200 instances of 40 services. The two take turns, and each figure is a median.
  */
 const ROUNDS = 3
@@ -16,7 +16,7 @@ const FAILURES = 5
 
 const program = findPeer('consul')
 if (program === undefined) throw new Error(missingPeer('consul'))
-const parts = select(['answers', 'failure'], String, process.argv.slice(2))
+const parts = select(['answers', 'SIGKILL', 'SIGSTOP'], String, process.argv.slice(2))
 await using consul = await Cluster.create(program)
 await using hearsay = await Cluster.create(undefined)
 const clusters = [consul, hearsay]
@@ -34,7 +34,7 @@ for (const load of parts.includes('answers') ? LOADS : []) {
 }
 await compare('Resident memory afterwards, MiB', 1, ({ pid }) => Promise.resolve(residentMiB(pid)))
 // A killed process refuses connections. A stopped one is silent, like a host that has lost power.
-for (const signal of parts.includes('failure') ? (['SIGKILL', 'SIGSTOP'] as const) : []) {
+for (const signal of (['SIGKILL', 'SIGSTOP'] as const).filter((name) => parts.includes(name))) {
   await compare(`Instances gone after ${signal}, ms`, FAILURES, async (cluster) => {
     await sleep(2000 + Math.random() * 1000) // lets the last restart settle, and varies the phase of the probes
     return cluster.measureFailure(signal)
