@@ -18,6 +18,7 @@ export interface EtcdMember {
 /** etcd processes on loopback, with their data in a temporary folder. */
 export class EtcdCluster implements AsyncDisposable {
   readonly members: EtcdMember[] = []
+  readonly #starting = new Set<string>()
   readonly #folder = mkdtempSync(join(tmpdir(), 'hearsay-etcd-'))
 
   /** Starts the members, and waits until all of them serve clients. */
@@ -37,7 +38,12 @@ export class EtcdCluster implements AsyncDisposable {
         'initial-advertise-peer-urls': `http://${peer}`,
         'initial-cluster': peers.map((address, at) => `e${at}=http://${address}`).join(','),
       }).map(([name, value]) => `--${name}=${value}`)
-      const launch = (): TestProcess => new TestProcess(program, [...flags, ...args])
+      const launch = (): TestProcess => {
+        cluster.#starting.add(url)
+        return new TestProcess(program, [...flags, ...args], {}, (line) => {
+          if (/serving (insecure )?client requests/.test(line)) cluster.#starting.delete(url)
+        })
+      }
       const member: EtcdMember = { url, peer, process: launch(), restart: () => void (member.process = launch()) }
       cluster.members.push(member)
     }
@@ -51,9 +57,8 @@ export class EtcdCluster implements AsyncDisposable {
 
   /** Waits until all members serve clients. */
   async ready(): Promise<void> {
-    const outputs = (): string[] => this.members.map(({ process }) => process.output)
-    const isReady = (): boolean => outputs().every((output) => /serving (insecure )?client requests/.test(output))
-    await waitUntil('etcd serves clients', isReady, { seen: () => outputs().map((output) => output.slice(-500)) })
+    const seen = (): string[] => this.members.map(({ process }) => process.output.slice(-500))
+    await waitUntil('etcd serves clients', () => this.#starting.size === 0, { seen })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

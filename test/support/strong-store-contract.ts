@@ -10,8 +10,8 @@ import type {
 export interface ContractSubject {
   readonly a: StrongStore
   readonly b: StrongStore
-  now(): number
-  sleep(ms: number): Promise<unknown>
+  readonly now: () => number
+  readonly sleep: (ms: number) => Promise<unknown>
 }
 
 /** Returns an operation that puts a text. */

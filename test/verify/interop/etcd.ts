@@ -1,3 +1,6 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { etcdStore } from '../../../packages/hearsay/src/index.ts'
 import type { StrongStore } from '../../../packages/hearsay/src/plugins/index.ts'
@@ -12,6 +15,10 @@ import type { Check, Report } from '../check.ts'
 
 /** Longer than the singletons' leases and than the deadline of a write. */
 const FREEZE_MS = 6000
+
+const EMBEDDED_KILLS = 5
+
+type StartAgent = (name: string, args: readonly string[]) => Promise<HearsayAgent>
 
 /** Keys, locks, the consistent catalog and strict singletons stay correct while etcd changes its leader. */
 export const check: Check = {
@@ -30,14 +37,14 @@ export const check: Check = {
       cleanups.push(() => store.close())
       return store
     }
-    const startAgent = async (index: number, args: readonly string[] = []): Promise<HearsayAgent> => {
+    const startAgent: StartAgent = async (name, args) => {
       const [port = 0, httpPort = 0] = await freePorts(2)
-      const all = ['--insecure-http', '--strong-store', `etcd:${endpointsOf(index).join(',')}`, ...args]
-      const agent = new HearsayAgent({ name: `agent-${index}`, port, httpPort, args: all })
+      const agent = new HearsayAgent({ name, port, httpPort, args: ['--insecure-http', ...args] })
       cleanups.push(() => agent.kill())
       return agent.start()
     }
-    const agents = await Promise.all([0, 1, 2].map((index) => startAgent(index)))
+    const etcdFlags = (index: number): string[] => ['--strong-store', `etcd:${endpointsOf(index).join(',')}`]
+    const agents = await Promise.all([0, 1, 2].map((index) => startAgent(`agent-${index}`, etcdFlags(index))))
     for (const agent of agents.slice(1)) await agent.join(agents[0]?.address ?? '')
     const addresses = agents.map(httpAddressOf)
 
@@ -63,16 +70,36 @@ export const check: Check = {
       await cluster.ready()
     }
     await progressOf(workload)
-    reportHistory(report, await workload.finish())
+    reportHistory(report, '', await workload.finish())
     report.figure('leaders killed', outages.length)
     report.figure('leaders frozen', faults - outages.length)
     report.figure('longest time without a write after a kill', Math.max(...outages) / 1000, 's')
 
     report.progress('checking the checker, with an agent and a singleton that use another prefix')
-    const stray = httpAddressOf(await startAgent(3, ['--etcd', 'prefix=stray/']))
+    const stray = httpAddressOf(await startAgent('stray', [...etcdFlags(0), '--etcd', 'prefix=stray/']))
     await using broken = new Workload('broken', [addresses[0] ?? '', stray], [openStore(0), openStore(1, 'stray/')])
     await checkChecker(report, broken)
+    if (size === 'full') await checkEmbedded(report, startAgent)
   },
+}
+
+/** Runs the same clients on the embedded store, whose agent is killed with SIGKILL. */
+async function checkEmbedded(report: Report, startAgent: StartAgent): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'hearsay-embedded-'))
+  using _ = { [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }) }
+  const flags = ['--strong-store', 'embedded:server']
+  const server = await startAgent('server', [...flags, '--data-dir', folder])
+  const agents = await Promise.all(['a', 'b'].map((name) => startAgent(name, [...flags, '--join', server.address])))
+  await using workload = new Workload('embedded', agents.map(httpAddressOf), [])
+  for (let kill = 1; kill <= EMBEDDED_KILLS; kill++) {
+    await progressOf(workload)
+    report.progress(`killing the embedded store (${kill} of ${EMBEDDED_KILLS})`)
+    await server.kill()
+    await server.start()
+  }
+  await progressOf(workload)
+  reportHistory(report, 'embedded store: ', await workload.finish())
+  await server.kill()
 }
 
 function httpAddressOf({ options }: HearsayAgent): string {
@@ -97,16 +124,16 @@ async function leaderOf(cluster: EtcdCluster, agent: string): Promise<EtcdMember
   return leader as EtcdMember
 }
 
-function reportHistory(report: Report, history: History): void {
-  report.figure('acknowledged writes', history.writes.length)
-  report.figure('acknowledged increments', history.increments.length)
-  report.figure('acknowledged registrations', history.registrations)
-  report.figure('lock acquisitions', history.locks.length)
-  report.figure('singleton runs', history.runs.length)
-  report.figure('failed requests', history.failedRequests)
+function reportHistory(report: Report, label: string, history: History): void {
+  report.figure(`${label}acknowledged writes`, history.writes.length)
+  report.figure(`${label}acknowledged increments`, history.increments.length)
+  report.figure(`${label}acknowledged registrations`, history.registrations)
+  report.figure(`${label}lock acquisitions`, history.locks.length)
+  report.figure(`${label}singleton runs`, history.runs.length)
+  report.figure(`${label}failed requests`, history.failedRequests)
   for (const [name, found] of Object.entries(history.violations())) {
-    report.figure(name, found.length)
-    report.expect(found.length === 0, `${name}: ${found.slice(0, 5).join(', ')}`)
+    report.figure(label + name, found.length)
+    report.expect(found.length === 0, `${label}${name}: ${found.slice(0, 5).join(', ')}`)
   }
 }
 

@@ -5,7 +5,7 @@ import { describe, expect, it, type TestContext } from 'vitest'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Agent, type AgentOptions, createAgent } from '../index.ts'
 
-/** Agents with an embedded store on `store`. They share gossip unless `join` is overridden. */
+/** Agents with an embedded store on `store`. */
 async function createCluster(onTestFinished: TestContext['onTestFinished']) {
   const dataDir = mkdtempSync(join(tmpdir(), 'hearsay-strong-'))
   const agents: Agent[] = []
@@ -14,8 +14,8 @@ async function createCluster(onTestFinished: TestContext['onTestFinished']) {
     rmSync(dataDir, { recursive: true, force: true })
   })
   const add = async (name: string, options: AgentOptions = {}): Promise<Agent> => {
-    const join = agents.filter(({ node }) => !node.isClosed).map(({ node }) => node.address)
-    const common = { bind: '127.0.0.1:0', http: '127.0.0.1:0', insecureHttp: true, tokenDir: dataDir, join }
+    const seeds = agents.filter(({ node }) => !node.isClosed).map(({ node }) => node.address)
+    const common = { bind: '127.0.0.1:0', http: '127.0.0.1:0', insecureHttp: true, tokenDir: dataDir, join: seeds }
     const agent = await createAgent({ name, ...common, strongStore: { embedded: 'store' }, ...options })
     agents.push(agent)
     await agent.node.ready
@@ -47,7 +47,7 @@ async function expire(through: Agent, name: string): Promise<void> {
 }
 
 const lists = (agent: Agent, expected: string[]) =>
-  waitUntil(`the catalog is ${expected}`, async () => String(await listed(agent)) === String(expected), {
+  waitUntil(`the catalog is ${expected.join(', ')}`, async () => String(await listed(agent)) === String(expected), {
     timeoutMs: 30_000,
     everyMs: 100,
     seen: () => listed(agent),

@@ -17,7 +17,7 @@ import {
   TopK,
 } from '../index.ts'
 import { virtualNetwork } from '../testing/index.ts'
-import { cache, catalog, endpointState, federation, gossipsub, relay, rumor, ring, singleton } from './index.ts'
+import { cache, catalog, embeddedStore, endpointState, federation, gossipsub, relay, rumor, ring, singleton } from './index.ts'
 
 /** A valid value of a parameter, and values that must be rejected. */
 interface Parameter {
@@ -188,6 +188,20 @@ const openRing = ringNode.ring('ring', { handle: () => {} })
 const CACHE_KEY = required(text('key', 'x'.repeat(2000), '\ud800'))
 const DURATION = number(1, 0, -1)
 const WAIT = options({ signal: SIGNAL, timeoutMs: DURATION })
+const { strongStore } = await net.createNode({ name: 'strong', plugins: [embeddedStore({ server: 'strong' })] })
+const LEASE = required(text('1', '', '0', 'lease'))
+const RANGE = required({ valid: { key: 'key' }, invalid: [...except(), { key: 7 }, { key: 'key', prefix: '' }] })
+const TRANSACTION = required({
+  valid: { operations: [] },
+  invalid: [
+    ...except(),
+    ...[null, { key: 'key' }, { type: 'put', key: 'key', value: 'text' }].map((step) => ({ operations: [step] })),
+    ...[null, { key: 'key' }, { key: 'key', modRevision: -1 }, { prefix: '', modRevision: 1 }].map((guard) => ({
+      guards: [guard],
+      operations: [],
+    })),
+  ],
+})
 const WEIGHT = number(1, -1, 1e7)
 const OWNERSHIP = {
   tags: { valid: {}, invalid: [...except('object'), { role: 7 }] },
@@ -404,6 +418,22 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
       setWeight: [required(WEIGHT)],
       drain: [WAIT],
       close: [WAIT],
+    },
+  ],
+  [
+    'strongStore',
+    strongStore,
+    {
+      read: [RANGE, WAIT],
+      transact: [TRANSACTION, WAIT],
+      grantLease: [required(number(1000, 999, 2 ** 31)), WAIT],
+      renewLease: [LEASE, WAIT],
+      revokeLease: [LEASE, WAIT],
+      watch: [
+        RANGE,
+        required({ ...options({ afterRevision: number(1, -1, 0.5), signal: SIGNAL }), valid: { afterRevision: 1 } }),
+      ],
+      status: [WAIT],
     },
   ],
   ['singleton', ringNode.singleton('singleton', () => {}), { close: [WAIT] }],

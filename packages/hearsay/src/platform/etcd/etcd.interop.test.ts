@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { it as base, describe, expect, type TestContext } from 'vitest'
+import { afterAll, describe, expect, it, type TestContext } from 'vitest'
 import { CertificateAuthority } from '../../../../../test/support/certificates.ts'
 import { EtcdCluster } from '../../../../../test/support/etcd-cluster.ts'
-import { findPeer } from '../../../../../test/support/peers.ts'
 import { requirePeer } from '../../../../../test/support/skips.ts'
 import { list, put, STRONG_STORE_CONTRACT, take, write } from '../../../../../test/support/strong-store-contract.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
@@ -12,17 +11,8 @@ import { Gateway } from './gateway.ts'
 const FAST = ['--heartbeat-interval=50', '--election-timeout=500']
 const NEVER = new AbortController().signal
 
-const it = base.extend<{ shared: EtcdCluster | undefined }>({
-  shared: [
-    // biome-ignore lint/correctness/noEmptyPattern: vitest needs the pattern
-    async ({}, use) => {
-      const program = findPeer('etcd')
-      await using cluster = program === undefined ? undefined : await EtcdCluster.start(program, 1, FAST)
-      await use(cluster)
-    },
-    { scope: 'file' },
-  ],
-})
+let shared: Promise<EtcdCluster> | undefined
+afterAll(async () => (await shared)?.[Symbol.asyncDispose]())
 
 function open(onTestFinished: TestContext['onTestFinished'], options: EtcdOptions) {
   const store = etcdStore(options)
@@ -32,9 +22,9 @@ function open(onTestFinished: TestContext['onTestFinished'], options: EtcdOption
 
 describe.concurrent('a strong store in etcd', () => {
   for (const [name, test] of Object.entries(STRONG_STORE_CONTRACT)) {
-    it(name, async ({ shared, skip, onTestFinished }) => {
-      requirePeer('etcd', { skip } as never)
-      const options = { endpoints: ['http://127.0.0.1:1', ...(shared?.endpoints ?? [])], prefix: `${name}/` }
+    it(name, async ({ skip, onTestFinished }) => {
+      const { endpoints } = await (shared ??= EtcdCluster.start(requirePeer('etcd', { skip } as never), 1, FAST))
+      const options = { endpoints: ['http://127.0.0.1:1', ...endpoints], prefix: `${name}/` }
       const [a, b] = [open(onTestFinished, options), open(onTestFinished, options)]
       await test({ a, b, now: () => performance.now(), sleep })
     })

@@ -45,7 +45,7 @@ const CLOCK = {
 export function etcdStore(options: EtcdOptions): StrongStore {
   const text = ['string'] as const
   checkOptionTypes(options, { endpoints: ['array'], prefix: text, user: text, password: text, tls: ['object'] })
-  const { endpoints = [], prefix = 'hearsay/', user, password, tls } = options
+  const { endpoints = [], prefix = 'hearsay/', user, password, tls } = options as Partial<EtcdOptions>
   const urls = Array.from(endpoints, parseEndpoint)
   checkRange({ prefix })
   if (urls.length === 0) throw badOption('etcd needs "endpoints", such as ["http://127.0.0.1:2379"]')

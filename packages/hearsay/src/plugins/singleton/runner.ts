@@ -86,7 +86,7 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
         continue
       }
       const startedAt = host.now()
-      const failure = await this.#run(term.fencingToken).finally(term.release)
+      const failure = await this.#run(term.fencingToken).finally(() => term.release())
       if (failure === undefined || host.now() - startedAt > MAX_BACKOFF_MS) backoffMs = MIN_BACKOFF_MS
       if (failure === undefined) continue
       const message = `the task of singleton "${this.name}" failed, and restarts in ${backoffMs} ms: ${errorMessage(failure.cause)}`

@@ -10,7 +10,7 @@ import { type ChangeBatch, type StrongBackend, StrongClient } from './client.ts'
 import { POLL_MS, StrongEngine } from './engine.ts'
 import { checkLeaseId, checkRange, checkRevision, checkTransaction, checkTtl } from './validate.ts'
 
-const METHOD = 'hearsay:strong-store'
+const METHOD = 'hearsay.strong-store'
 const DEFAULT_MAX_BYTES = 268_435_456
 /** The client has its own deadline, which aborts the request. */
 const NO_TIMEOUT_MS = 0x7fffffff
@@ -54,22 +54,22 @@ type Response = { readonly result: unknown } | { readonly code: HearsayErrorCode
  */
 export function embeddedStore(options: EmbeddedStoreOptions): Plugin<EmbeddedStoreApi> {
   checkOptionTypes(options, { server: ['string'], path: ['string'], maxBytes: ['number'] })
-  const { server = '', path, maxBytes = DEFAULT_MAX_BYTES } = options
+  const { server = '', path, maxBytes = DEFAULT_MAX_BYTES } = options as Partial<EmbeddedStoreOptions>
   if (server === '') throw badOption('the embedded store needs "server", the name of the node that holds the data')
   if (path === '' || !(maxBytes > 0)) throw badOption('"path" must not be empty, and "maxBytes" must be above 0')
   return {
     name: 'embedded-store',
     setup(context) {
-      const { handle, request } = context.use(rpc())
-      if (context.node.name === server) serve(context, handle, path, maxBytes)
-      const strongStore = new StrongClient(connect(request, server), context.host)
+      const requests = context.use(rpc())
+      if (context.node.name === server) serve(context, requests, path, maxBytes)
+      const strongStore = new StrongClient(connect(requests, server), context.host)
       context.hook('closing', () => strongStore.close())
       return { strongStore }
     },
   }
 }
 
-function serve(context: Context, handle: RpcApi['handle'], path: string | undefined, maxBytes: number): void {
+function serve(context: Context, requests: RpcApi, path: string | undefined, maxBytes: number): void {
   const { host, node } = context
   let storage: ClosableStorage | undefined
   let engine: StrongEngine | undefined
@@ -81,7 +81,7 @@ function serve(context: Context, handle: RpcApi['handle'], path: string | undefi
   context.hook('start', async () => {
     if (path !== undefined) storage = await host.openStorage(path, onFailure)
     const started = (engine = new StrongEngine(host, storage, maxBytes))
-    handle(METHOD, async (payload, call) => {
+    requests.handle(METHOD, async (payload, call) => {
       try {
         const result = await execute(started, node.address, decodeStructured(payload) as Request, call)
         return encodeStructured({ result } satisfies Response)
@@ -122,10 +122,11 @@ function execute(engine: StrongEngine, address: string, request: Request, call: 
   }
 }
 
-function connect(request: RpcApi['request'], server: string): StrongBackend {
+function connect(requests: RpcApi, server: string): StrongBackend {
   const call = async <T>(message: Request, signal: AbortSignal, timeoutMs = NO_TIMEOUT_MS): Promise<T> => {
-    const payload = await request(server, METHOD, encodeStructured(message), { signal, timeoutMs }).catch(
-      (cause: unknown) => {
+    const payload = await requests
+      .request(server, METHOD, encodeStructured(message), { signal, timeoutMs })
+      .catch((cause: unknown) => {
         const { code } = cause as { readonly code?: unknown }
         if (code === 'ERR_TOO_LARGE' && message[0] === 'transact' && message[1].operations.every(isGet))
           throw new HearsayError(code, 'the result exceeds 16 MiB: read a longer prefix')
@@ -134,8 +135,7 @@ function connect(request: RpcApi['request'], server: string): StrongBackend {
         const text = code === 'ERR_NO_HANDLER' ? 'it is starting, or is not configured as the server' : reason
         const failure = `the embedded store on "${server}": ${text}`
         throw new HearsayError(mayHaveRun ? 'ERR_OUTCOME_UNKNOWN' : 'ERR_UNAVAILABLE', failure, { cause })
-      },
-    )
+      })
     const response = decodeStructured(payload) as Response
     if ('code' in response) throw new HearsayError(response.code, response.message)
     return response.result as T

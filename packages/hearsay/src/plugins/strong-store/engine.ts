@@ -32,7 +32,7 @@ interface Lease extends StrongLease {
   readonly keys: Set<string>
   /** On the clock that excludes pauses: clients could not renew a lease while this process was paused. */
   expiresAt: number
-  cancelTimer(): void
+  cancelTimer: () => void
 }
 
 /**
