@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { createSecureContext, type SecureContext } from 'node:tls'
+import type { SecureContext } from 'node:tls'
 import { badOption, errorMessage, HearsayError } from '../../base/errors.ts'
 import { checkOptionTypes } from '../../node/option-types.ts'
 import type { StrongStore } from '../../plugins/strong-store/api.ts'
@@ -71,7 +71,7 @@ function readTls(tls: NonNullable<EtcdOptions['tls']>): SecureContext {
   if ((tls.cert === undefined) !== (tls.key === undefined)) throw badOption('etcd needs both "cert" and "key", or none')
   try {
     const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((path) => (path === undefined ? path : readFileSync(path)))
-    return createSecureContext({ ca, cert, key })
+    return process.getBuiltinModule('node:tls').createSecureContext({ ca, cert, key }) // loaded on first use
   } catch (cause) {
     throw new HearsayError('ERR_BAD_CERTIFICATE', `cannot use the TLS files for etcd: ${errorMessage(cause)}`, {
       cause,
