@@ -293,7 +293,7 @@ describe('the list of settings', () => {
 
 describe('the strong store', () => {
   it('is embedded, or etcd with its settings', async () => {
-    expect(await load({ flags: { strongStore: 'embedded:db' } })).toEqual({ strongStore: { embedded: 'db' } })
+    expect(await load({ flags: { strongStore: ['embedded:db'] } })).toEqual({ strongStore: { embedded: 'db' } })
     const passwordFile = writeConfig('secret\n', 'password')
     const file = writeConfig(
       `strongStore: etcd:https://a:1,https://b:2\netcd: { user: app, ca: /ca.pem, passwordFile: ${passwordFile} }`,
@@ -303,7 +303,7 @@ describe('the strong store', () => {
   })
 
   it('is not left out silently after a mistake', async () => {
-    expect(await loadError({ flags: { strongStore: 'embedded' } })).toContain('must be embedded:NODE or etcd:URL,URL')
+    expect(await loadError({ flags: { strongStore: ['embedded'] } })).toContain('must be embedded:NODE or etcd:URL,URL')
     expect(await loadError({ file: writeConfig('etcd: { user: app }') })).toContain('need --strong-store')
   })
 })

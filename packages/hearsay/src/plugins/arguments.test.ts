@@ -17,7 +17,18 @@ import {
   TopK,
 } from '../index.ts'
 import { virtualNetwork } from '../testing/index.ts'
-import { cache, catalog, embeddedStore, endpointState, federation, gossipsub, relay, rumor, ring, singleton } from './index.ts'
+import {
+  cache,
+  catalog,
+  embeddedStore,
+  endpointState,
+  federation,
+  gossipsub,
+  relay,
+  rumor,
+  ring,
+  singleton,
+} from './index.ts'
 
 /** A valid value of a parameter, and values that must be rejected. */
 interface Parameter {
@@ -431,7 +442,10 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
       revokeLease: [LEASE, WAIT],
       watch: [
         RANGE,
-        required({ ...options({ afterRevision: number(1, -1, 0.5), signal: SIGNAL }), valid: { afterRevision: 1 } }),
+        required({
+          ...options({ afterRevision: number(1, -1, 0.5), signal: SIGNAL }),
+          valid: { afterRevision: 1, signal: AbortSignal.abort() },
+        }),
       ],
       status: [WAIT],
     },
