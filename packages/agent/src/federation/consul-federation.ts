@@ -34,9 +34,9 @@ export function attachFederation(
   consul.router.forward = async (datacenter, request) => {
     const match = consul.router.match(request.url)
     const route = match && routeOf(match, request.method)
-    if (route === undefined || !SERVICE_PATHS.has(route.path) || isConsistentRead(request))
-      return forward(federation, datacenter, request)
-    return readService(federation, datacenter, request, (view) => {
+    const send = (sent: ConsulRequest): Promise<ConsulResponse> => forward(federation, datacenter, sent, access.token)
+    if (route === undefined || !SERVICE_PATHS.has(route.path) || isConsistentRead(request)) return send(request)
+    return readService(federation, datacenter, request, send, (view) => {
       views.set(request, view)
       return route.handle(request)
     })
@@ -49,12 +49,13 @@ async function readService(
   federation: Federation,
   datacenter: string,
   request: ConsulRequest,
+  send: (request: ConsulRequest) => Promise<ConsulResponse>,
   read: (view: CatalogView) => ConsulResponse | Promise<ConsulResponse>,
 ): Promise<ConsulResponse> {
   const done = new AbortController()
   try {
     const replica = await federation.replica(datacenter, request.rest, { signal: done.signal }).catch(() => undefined)
-    if (replica === undefined) return await forward(federation, datacenter, request)
+    if (replica === undefined) return await send(request)
     const response = await read(replica.view)
     const ageMs = replica.ageMs()
     if (ageMs !== undefined)
@@ -65,5 +66,5 @@ async function readService(
   // The copy went away during the wait. Only the datacenter itself can say whether the service has gone too.
   const query = new URLSearchParams(request.query)
   query.delete('index')
-  return forward(federation, datacenter, { ...request, query, url: `${request.url.split('?', 1)[0]}?${query}` })
+  return send({ ...request, query })
 }

@@ -1,5 +1,5 @@
 import { Resolver } from 'node:dns/promises'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Agent, type AgentOptions, createAgent } from '../agent.ts'
 import { agentOptions } from '../config/agent-options.ts'
@@ -89,6 +89,14 @@ describe('an agent in a federation', () => {
     expect(await text(ask(remote, 'kv/app/x?raw'))).toBe('200 a\nb')
     expect(await text(ask(member, 'kv/app/x?raw&dc=dc2', SECRET))).toBe('200 a\nb')
     expect(await text(ask(member, 'kv/app/x', SECRET))).toBe('404 ')
+  })
+
+  test('keeps the token that it generated to itself', async () => {
+    const request = vi.spyOn(member.node.federation, 'request')
+    expect((await ask(member, `catalog/nodes?dc=dc2&token=${member.token}`)).status).toBe(200)
+    expect(String(request.mock.calls[0]?.[2])).toMatch('/v1/catalog/nodes')
+    expect(String(request.mock.calls[0]?.[2])).not.toMatch(member.token)
+    request.mockRestore()
   })
 
   test.each(['/v1/agent/leave?dc=dc2', '/v1/kv/app/y?dc=dc1'])('refuses %s from another datacenter', async (url) => {

@@ -29,10 +29,13 @@ export async function forward(
   federation: Federation,
   datacenter: string,
   request: ConsulRequest,
+  generatedToken: string,
 ): Promise<ConsulResponse> {
   const { method, url, body, permissions, query, signal } = request
   const readsCatalog = permissions.allows('service', '', 'read') && permissions.allows('node', '', 'read')
-  const payload = pack({ method, url, token: tokenOf(request), readsCatalog }, body)
+  const token = tokenOf(request) === generatedToken ? 'local' : tokenOf(request) // the secret of this agent stays here
+  const search = new URLSearchParams([...query].filter(([name]) => name !== 'token'))
+  const payload = pack({ method, url: `${url.split('?', 1)[0]}?${search}`, token, readsCatalog }, body)
   const idempotent = method === 'GET'
   const waitMs = idempotent && query.has('index') ? (waitParam(request) * 17) / 16 : 0
   try {

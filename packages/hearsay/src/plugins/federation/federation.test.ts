@@ -158,6 +158,7 @@ describe('discovery', () => {
     expect(summary(await net.settle(node.federation.discover('api')))).toBe('dc1:')
     const remote = node.federation.discover('api', { datacenter: 'dc2' })
     await expect(net.settle(remote)).rejects.toMatchObject({ code: 'ERR_NO_SUCH_DATACENTER' })
+    await net.until(() => node.stats().federation.copies === 0, 3000)
     const watch = node.federation.watch('api', { datacenter: 'dc2' }).next()
     await node.close()
     expect(await watch).toMatchObject({ done: true })

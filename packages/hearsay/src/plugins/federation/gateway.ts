@@ -33,6 +33,7 @@ export class Gateway {
   readonly #feeds: ScopeCache<Feed>
   /** The requests that can be repeated at another gateway, and so do not delay a leave. */
   readonly #interruptible = new Set<AbortController>()
+  #removeHandlers: () => void = () => {}
   #isStopped = false
 
   constructor(
@@ -73,8 +74,6 @@ export class Gateway {
     this.#removeHandlers = () => removers.forEach((remove) => remove())
     this.#tick()
   }
-
-  #removeHandlers: () => void = () => {}
 
   stop(): void {
     this.#isStopped = true

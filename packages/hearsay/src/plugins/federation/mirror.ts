@@ -88,6 +88,10 @@ export class Mirror {
     return this.error !== undefined && this.error.code !== 'ERR_NOT_CAUGHT_UP'
   }
 
+  get isUseless(): boolean {
+    return this.#confirmedAt === undefined && this.error?.code === 'ERR_NO_SUCH_DATACENTER'
+  }
+
   get rttMs(): number | undefined {
     return this.#rtts.length === 0 ? undefined : Math.min(...this.#rtts)
   }
@@ -181,7 +185,8 @@ export class Mirror {
       const held = this.#nodes.get(entry.nodeName) ?? new Map<string, SizedEntry>()
       this.#bytes -= held.get(entry.id)?.bytes ?? 0
       if ((entry.node ?? entry.service) === undefined) held.delete(entry.id)
-      else this.#bytes += held.set(entry.id, entry) && entry.bytes
+      else held.set(entry.id, entry)
+      this.#bytes += held.get(entry.id)?.bytes ?? 0
       if (held.size === 0) this.#nodes.delete(entry.nodeName)
       else this.#nodes.set(entry.nodeName, held)
       changed.add(entry.nodeName)

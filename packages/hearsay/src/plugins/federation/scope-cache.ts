@@ -6,9 +6,11 @@ const MAX_SCOPES = 4096
 /** How long an unused item is kept, and how long when the cache is full. Both exceed the length of a long poll. */
 const IDLE_MS = 60_000
 const IDLE_WHEN_FULL_MS = 10_000
+/** For an item that only holds the error that its datacenter does not exist. */
+const IDLE_WHEN_USELESS_MS = 1500
 
 /** Holds one item per scope, for as long as it is used. */
-export class ScopeCache<T extends { close(): void }> {
+export class ScopeCache<T extends { readonly isUseless?: boolean; close(): void }> {
   readonly #host: Host
   readonly #items = new Map<string, { readonly item: T; usedAt: number }>()
 
@@ -44,9 +46,9 @@ export class ScopeCache<T extends { close(): void }> {
 
   /** Closes the items that are no longer used, and returns the others. */
   sweep(): T[] {
-    const oldest = this.#host.now() - (this.size >= MAX_SCOPES ? IDLE_WHEN_FULL_MS : IDLE_MS)
+    const idleMs = this.size >= MAX_SCOPES ? IDLE_WHEN_FULL_MS : IDLE_MS
     for (const [key, { item, usedAt }] of this.#items) {
-      if (usedAt >= oldest) continue
+      if (this.#host.now() - usedAt <= (item.isUseless === true ? IDLE_WHEN_USELESS_MS : idleMs)) continue
       item.close()
       this.#items.delete(key)
     }
