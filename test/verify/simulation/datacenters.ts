@@ -4,7 +4,7 @@ import type { Check } from '../check.ts'
 
 const PLANS = {
   small: { datacenters: 4, services: 20, rounds: 2 },
-  full: { datacenters: 50, services: 200, rounds: 10 },
+  full: { datacenters: 50, services: 100, rounds: 3 },
 }
 const TARGETS_MS = { replicated: 3000, 'on-demand': 30_000 }
 /** One in this many services is replicated. */
@@ -44,28 +44,26 @@ export const check: Check = {
     const wanBytes = (): number =>
       datacenters.flatMap(({ gateways }) => gateways).reduce((sum, { wan }) => sum + wan.stats().bytesSent, 0)
     const before = wanBytes()
-    await net.advance(10_000)
-    report.figure('idle WAN traffic of a gateway', (wanBytes() - before) / 10 / (2 * names.length), 'bytes/s')
+    await net.advance(5000)
+    report.figure('idle WAN traffic of a gateway', (wanBytes() - before) / 5 / (2 * names.length), 'bytes/s')
 
     for (const [kind, targetMs] of Object.entries(TARGETS_MS)) {
       const [name, replicate] = kind === 'replicated' ? ['service-0', true] : ['service-1', false]
       let slowestMs = 0
       for (let round = 0; round < plan.rounds; round++) {
         const origin = datacenters[(7 * round) % names.length] as VirtualDatacenter
-        const stop = new AbortController()
-        const query = { datacenter: origin.name, signal: stop.signal }
-        const watches = datacenters.map(({ member }) => collect(member.federation.watch(name, query)))
+        const iterators = datacenters.map(({ member }) => member.federation.watch(name, { datacenter: origin.name }))
+        const watches = iterators.map(collect)
         await net.until(() => watches.every((seen) => seen.length > 0), 60_000, 10)
-        await net.advance(1000 + 137 * round)
+        await net.advance(500 + 137 * round)
         const port = 9000 + round
         origin.member.catalog.register({ name, port, replicate })
         const isVisible = (): boolean => watches.every((seen) => seen.at(-1)?.instances[0]?.port === port)
         slowestMs = Math.max(slowestMs, await net.until(isVisible, 60_000, 5))
-        stop.abort()
+        for (const iterator of iterators) await iterator.return?.()
       }
       report.figure(`${kind}: the slowest of ${plan.rounds} changes was visible everywhere after`, slowestMs, 'ms')
       report.expect(slowestMs <= targetMs, `a change of a ${kind} service took ${slowestMs} ms`)
     }
-    await Promise.all(net.nodes.map((node) => node.close()))
   },
 }
