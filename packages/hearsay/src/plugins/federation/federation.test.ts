@@ -224,8 +224,11 @@ describe('a gateway that restarts', () => {
     const [gateway] = federated[side].gateways
     for (const node of [gateway.lan, gateway.wan]) net.crash(node)
     await net.advance(12_000)
+    // The gateway reaches one of its two pools much later than the other.
+    const heal = side === 'far' ? net.partition([gateway.lan], [far.member]) : net.partition([gateway.wan], far.nodes())
     await federated[side].restart(gateway, join)
-    await net.advance(100)
+    await net.advance(15_000)
+    heal()
     for (const name of ['replicated', 'fetched'])
       far.member.catalog.register({ name, port: 2, replicate: name !== 'fetched' })
     await net.until(() => watches.every((seen) => seen.at(-1)?.instances[0]?.port === 2), 90_000, 100)
