@@ -205,11 +205,12 @@ describe('sessions', () => {
 
   it('are not ended by an agent that does not see their node, while their own agent runs', async () => {
     const [a, b] = await startPair()
-    const id = await b.session()
+    const [id, own] = [await b.session(), await a.session()]
     vi.spyOn(Math, 'random').mockReturnValue(0)
     vi.spyOn(a.agent.node.catalog.view, 'node').mockReturnValue(undefined)
-    b.agent.node.catalog.register({ name: 'change' })
-    await waitUntil('a has the change', () => a.agent.node.catalog.view.instances('change').length > 0)
+    for (const { agent } of [a, b]) agent.node.catalog.register({ name: 'change' })
+    await waitUntil('a has both changes', () => a.agent.node.catalog.view.instances('change').length === 2)
+    await waitUntil('a has ended its own', async () => (await a.text(`GET session/info/${own}`)) === '[]')
     const { index } = await b.call(`GET session/info/${id}`)
     expect(await b.text(`GET session/info/${id}?index=${index}&wait=500ms`)).toContain(id)
   })
