@@ -74,6 +74,25 @@ describe('check-and-set', () => {
     expect([(await blocked).status, (await a.call('GET kv/k')).status]).toEqual([503, 404])
   })
 
+  it('sends a burst of writes to the store a few at a time, and still renews sessions', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    const id = await a.session()
+    const transact = storeOf(a).transact.bind(storeOf(a))
+    let resume = (): void => {}
+    const paused = new Promise<void>((resolve) => (resume = resolve))
+    let started = 0
+    vi.spyOn(storeOf(a), 'transact').mockImplementation((one) => {
+      if (!JSON.stringify(one).includes('/kv/k')) return transact(one)
+      started++
+      return paused.then(() => transact(one))
+    })
+    const writes = Array.from({ length: 60 }, (_, at) => a.text(`PUT kv/k${at}`))
+    await waitUntil('the writes have started', () => started >= 32)
+    expect([(await a.call(`PUT session/renew/${id}`)).status, started]).toEqual([200, 32])
+    resume()
+    expect(new Set(await Promise.all(writes))).toEqual(new Set(['true']))
+  })
+
   it('serves many blocking queries with one watch', async () => {
     const a = await KvAgent.start('a', STRONG)
     await a.session() // the monitor's watch has started

@@ -1,6 +1,7 @@
 import type { StrongEntry, StrongRange, StrongStore } from 'hearsay/plugins'
 import { ConsulError } from '../consul/route.ts'
 import { PENDING_REVISION, planCommit, toKvEntry } from './commit-plan.ts'
+import { ConcurrencyLimit } from './concurrency-limit.ts'
 import type { KvEntry, Listing, Watchable } from './entry.ts'
 import { evaluate, isTreeVerb, type KvOperation, type KvState, type Outcome } from './operations.ts'
 import { retryConflicts } from './retry.ts'
@@ -16,6 +17,7 @@ export class StrongKv implements Watchable<KvEntry> {
   readonly #store: StrongStore
   readonly #sessions: Sessions
   readonly #reader: StrongReader
+  readonly #limit = new ConcurrencyLimit()
   /** The last transaction in line, by its first key. This agent's writers take turns instead of conflicting. */
   readonly #queues = new Map<string, Promise<unknown>>()
 
@@ -31,7 +33,7 @@ export class StrongKv implements Watchable<KvEntry> {
 
   readonly read: (range: StrongRange) => Promise<Listing<KvEntry>> = shareReads((range) =>
     retryConflicts(async () => {
-      const listing = await this.#reader.read(range)
+      const listing = await this.#limit.run(() => this.#reader.read(range))
       const entries = listing.entries.map(toKvEntry)
       return (await this.#sessions.releaseInvalid(entries)) ? undefined : { entries, index: listing.index }
     }),
@@ -49,7 +51,7 @@ export class StrongKv implements Watchable<KvEntry> {
     const startedAt = performance.now()
     const key = steps[0]?.key ?? ''
     const run = (): Promise<Outcome> =>
-      retryConflicts(() => this.#attempt(steps), startedAt).finally(
+      retryConflicts(() => this.#limit.run(() => this.#attempt(steps)), startedAt).finally(
         () => this.#queues.get(key) === result && this.#queues.delete(key),
       )
     const result = (this.#queues.get(key) ?? Promise.resolve()).then(run, run)
