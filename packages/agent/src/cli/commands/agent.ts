@@ -1,5 +1,6 @@
 import { Command } from 'commander'
 import { examples } from '../help.ts'
+import { loadSparingly } from '../load-sparingly.ts'
 import { type CollectedFlags, settingOptions } from './agent-flags.ts'
 
 /** `hearsay agent`. The agent itself is imported only when the command runs, to keep `--help` fast. */
@@ -9,7 +10,7 @@ export function agentCommand(): Command {
     .option('--config <FILE>', 'YAML or JSON configuration file, or a directory of such files [HEARSAY_CONFIG]')
   for (const option of settingOptions()) command.addOption(option)
   command.action(async ({ config, ...flags }: { config?: string } & CollectedFlags) => {
-    const { runAgent } = await import('./run-agent.ts')
+    const { runAgent } = await loadSparingly(() => import('./run-agent.ts'))
     await runAgent(config, flags)
   })
   return examples(command, [
