@@ -14,6 +14,8 @@ const BUILD_INPUTS = ['package-lock.json', 'tsconfig.json', 'tsconfig.dist.json'
 const DECLARATIONS = at('node_modules/.cache/hearsay/types')
 /** Bundled into the library, which needs only this small part of a package of 2 MB. */
 const PROTOBUF_WIRE = '@bufbuild/protobuf/wire'
+/** Bundled into the programs, which use a tenth of it. The rest would stay in their memory. */
+const VALIBOT = 'valibot'
 
 /** V8 keeps source text in memory, and one character such as "…" makes a whole file take two bytes per character. */
 const ASCII_ONLY = {
@@ -126,13 +128,18 @@ async function buildProgram(folder, packageName, sources) {
   const main = at('packages', folder, 'src/cli/main.ts')
   await bundle({ ...entries, ...Object.fromEntries(workers), main }, { dir, format: 'esm' })
   chmodSync(join(dir, 'main.js'), 0o755)
+  const license = readFileSync(at('node_modules', VALIBOT, 'LICENSE.md'), 'utf8')
+  writeFileSync(
+    join(dir, 'THIRD_PARTY_NOTICES.txt'),
+    `${packageName} includes code from ${VALIBOT}, under these terms.\n\n${license}`,
+  )
   copyDeclarations(entries, dir)
 }
 
 /** Bundles our own code; other dependencies stay imports. Source maps refer to `src/`, which is published too. */
 async function bundle(input, output) {
   await emit(
-    { input, external: (id) => id !== PROTOBUF_WIRE && isPackage(id), plugins: [ASCII_ONLY] },
+    { input, external: (id) => ![PROTOBUF_WIRE, VALIBOT].includes(id) && isPackage(id), plugins: [ASCII_ONLY] },
     { chunkFileNames: 'chunk-[name]-[hash].js', sourcemapExcludeSources: true, comments: { jsdoc: false }, ...output },
   )
   for (const name of readdirSync(output.dir)) if (name.endsWith('.map')) shrinkSourceMap(join(output.dir, name))
