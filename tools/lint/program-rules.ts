@@ -45,6 +45,13 @@ export const programRules: readonly Rule[] = [
     'fix it, or move the code to rank 4',
   ),
   programRule('types', 'the whole project compiles', TSC, ['--noEmit'], 'fix it'),
+  programRule(
+    'openapi',
+    'the OpenAPI document is up to date',
+    '../.build/tools/openapi.js',
+    ['--check'],
+    'run npm run openapi',
+  ),
   ...['hearsay', 'agent', 'lab'].map((folder) =>
     programRule(
       'publint',

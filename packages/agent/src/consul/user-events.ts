@@ -58,6 +58,8 @@ export class UserEvents {
     node.on('event', ({ name, payload, ltime }) => {
       try {
         if (name.startsWith(PREFIX)) this.#receive(WIRE_EVENT.read(new MsgpackReader().reset(payload)), ltime)
+        else if (!name.startsWith('consul:'))
+          this.#receive({ ID: randomUUID(), n: name, p: payload, nf: '', sf: '', tf: '', v: 1 }, ltime)
       } catch (error) {
         log.debug({ event: name, error: errorMessage(error) }, 'ignored an invalid Consul event')
       }

@@ -7,6 +7,7 @@ import type {
   MessageArrival,
   MessageTrace,
   NodeEvent,
+  NodeStats,
   Partition,
   PartitionView,
   PublishResult,
@@ -18,8 +19,8 @@ import type {
   TopicMessage,
   UserEventDelivery,
 } from 'hearsay'
+import type { CatalogStats, FederationStats } from 'hearsay/plugins'
 import type { HandlerStats } from '../handlers/handler-stats.ts'
-import type { AgentNode } from '../options.ts'
 
 /** The version of the JSON API. It increases when a field is removed or changes meaning, but not when one is added. */
 export const SCHEMA = 1
@@ -35,7 +36,10 @@ export interface MembersResponse extends Versioned {
 }
 
 /** The counters of an agent's node. */
-export type AgentStats = ReturnType<AgentNode['stats']>
+export interface AgentStats extends NodeStats {
+  readonly catalog: CatalogStats
+  readonly federation: FederationStats
+}
 
 /** `GET stats`. */
 export interface StatsResponse extends Versioned, AgentStats {}

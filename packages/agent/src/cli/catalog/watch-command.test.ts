@@ -51,6 +51,7 @@ describe('hearsay watch', () => {
     ['nodes', async () => agent.node.catalog.updateNode({ meta: { rack: '1' } }), [{ Meta: { rack: '1' } }]],
     ['checks --status critical', () => put('/v1/agent/maintenance?enable=true'), [{ CheckID: '_node_maintenance' }]],
     ['event --name deploy', () => put('/v1/event/fire/deploy', Buffer.from('2')), [{ Payload: 'Mg==' }]],
+    ['event', async () => agent.node.sendEvent('restart', '3'), [{ Name: 'restart', Payload: 'Mw==' }]],
     ['key a/b?', () => put('/v1/kv/a/b%3F', 1), { Key: 'a/b?', Value: 'MQ==' }],
     ['keyprefix a/', () => put('/v1/kv/a/b', 1), [{ Key: 'a/b' }]],
   ])('"%s" fires for a change, and not at the start', async (line, change, expected) => {
