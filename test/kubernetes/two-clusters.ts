@@ -86,6 +86,16 @@ async function exportAndImport(east: Site, west: Site, report: Report): Promise<
   report.expect(sizes.toSorted((a, b) => a - b).join() === '1,50,100,100', `the slices have ${sizes.join()} endpoints`)
   await east.cluster.remove('endpointslices', 'web-b')
   await east.cluster.put(sliceOf('web', ['10.1.0.1', '10.1.0.2']))
+  const unnamed = [{ name: '', port: 53, protocol: 'UDP' }]
+  await east.cluster.put({ ...exportedService('dns'), spec: { clusterIP: 'None', ports: unnamed } })
+  await waitUntil('a headless Service without endpoints is imported', async () =>
+    (await west.cluster.list('endpointslices')).some(({ metadata }) => metadata.name.startsWith('dns-clusterset')),
+  )
+  await east.cluster.put(exportedService('ntp', unnamed), sliceOf('ntp', ['10.1.0.9'], unnamed))
+  await waitUntil(
+    'an unnamed port is imported',
+    async () => routesOf(await west.cluster.list('endpointslices'), 'ntp-clusterset').join() === ' 10.1.0.9 53',
+  )
   await untilRouted(west, ['10.1.0.1', '10.1.0.2'])
   await east.cluster.put(sliceOf('web', ['10.1.0.1', '!10.1.0.2']))
   const changedMs = await untilRouted(west, ['10.1.0.1', '!10.1.0.2'])

@@ -2,7 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, it, type TestContext } from 'vitest'
 import { FakeApiServer } from '../../../../test/kubernetes/fake-api-server.ts'
 import { FakeCluster } from '../../../../test/kubernetes/fake-cluster.ts'
-import { exportedService, HTTP, routesOf, sliceOf } from '../../../../test/kubernetes/objects.ts'
+import { exportedService, HTTP, manyAddresses, routesOf, sliceOf } from '../../../../test/kubernetes/objects.ts'
+import { freePorts } from '../../../../test/support/free-ports.ts'
+import { HEARSAY } from '../../../../test/support/project.ts'
+import { runProgram } from '../../../../test/support/run-program.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Agent, type AgentOptions, createAgent } from '../agent.ts'
 import { diagnose } from '../diagnosis/doctor.ts'
@@ -242,6 +245,45 @@ describe.concurrent('agents in Kubernetes', () => {
     await until(() => routesOf(cluster.slices, 'db'), ['tcp-5432 !10.5.0.1 5432'])
     machine.node.catalog.deregister('db')
     await until(() => cluster.service('db'), undefined)
+  })
+
+  it('expire the imports from another datacenter when their own gateway is lost', async (context) => {
+    const [east, west, cluster] = [new World(context), new World(context), new FakeCluster()]
+    const federation = { expireAfterMs: 2000 }
+    const [port] = await freePorts(1)
+    const remote = { datacenter: 'east', federation, wan: { bind: `127.0.0.1:${port}` } }
+    await east.agent('east', await east.serve(webCluster('10.1.0.1')), {}, remote)
+    const wan = { bind: '127.0.0.1:0', join: [remote.wan.bind] }
+    const gateway = await west.agent('gateway', undefined, {}, { datacenter: 'west', federation, wan })
+    await west.agent('west', await west.serve(cluster), { expireAfterMs: 1000 }, { datacenter: 'west', federation })
+    await untilRouted(cluster, '10.1.0.1')
+    await gateway.close()
+    await untilRouted(cluster)
+  })
+
+  it('keep the last export, and say why, when the catalog refuses a new one', async (context) => {
+    const [world, cluster] = [new World(context), webCluster('10.1.0.1')]
+    const agent = await world.agent('a', await world.serve(cluster))
+    await untilRouted(cluster, '10.1.0.1')
+    const tags = Array.from({ length: 64 }, (_, i) => String(i).padEnd(255, 'x')).join()
+    const annotations = { 'hearsay/export': 'true', 'hearsay/tags': tags }
+    cluster.put(exportedService('big', [HTTP], { annotations }), sliceOf('big', manyAddresses(1100)))
+    await until(() => findings(agent), /the export is not updated.*limit/)
+    context.expect(healthy(agent)).toEqual(['10.1.0.1'])
+    cluster.remove('services', 'big')
+    cluster.put(sliceOf('web', ['10.1.0.2']))
+    await untilRouted(cluster, '10.1.0.2')
+  })
+
+  it('say how to install the Kubernetes client', async ({ expect }) => {
+    const module = (code: string): string => `data:text/javascript,${encodeURIComponent(code)}`
+    const hook = module(
+      `export const resolve = (id, context, next) => next(id.replace('@kubernetes', '@none'), context)`,
+    )
+    const hide = module(`import { register } from 'node:module'; register(${JSON.stringify(hook)})`)
+    const flags = ['--bind', '127.0.0.1:0', '--http', 'off', '--kubernetes', 'export=true']
+    const { code, stderr } = await runProgram(process.execPath, ['--import', hide, HEARSAY, 'agent', ...flags])
+    expect([code > 0, stderr]).toEqual([true, expect.stringContaining('npm install @kubernetes/client-node')])
   })
 
   it.for<[unknown, RegExp]>([

@@ -88,6 +88,7 @@ export class ApiServer {
       const send = (): void => {
         const request = (url.startsWith('https:') ? httpsRequest : httpRequest)(url, options, resolve)
         cancel = (error: Error) => request.destroy(error)
+        request.on('response', (started) => (cancel = (error: Error) => started.destroy(error)))
         request
           .on('error', reject)
           .on('close', () => clearTimeout(timer))

@@ -8,7 +8,7 @@ import { identify, isExported } from './export.ts'
 import { Exporter } from './exporter.ts'
 import { planImports } from './import.ts'
 import { ObjectCache } from './object-cache.ts'
-import { type ClusterState, isManaged, type KubeService, type KubeSlice, serviceKeyOf } from './objects.ts'
+import { type ClusterState, isManaged, keyOf, type KubeService, type KubeSlice, serviceKeyOf } from './objects.ts'
 import type { KubernetesSettings } from './options.ts'
 import { problem } from './problems.ts'
 import { readSources } from './sources.ts'
@@ -19,6 +19,7 @@ export type CatalogNodeApi = CatalogApi & FederationApi & { readonly name: strin
 
 /** The catalog service by which the agents of a cluster find each other. */
 const AGENTS = 'hearsay-kubernetes'
+const API_SERVICE = 'default/kubernetes'
 const BATCH_MS = 100
 const HANDOVER_MS = 500
 const TICK_MS = 2000
@@ -45,7 +46,10 @@ export class Controller {
   readonly #signal: AbortSignal
   readonly #exporter: Exporter
   readonly #writer: Writer
-  readonly #services = new ObjectCache<KubeService>('services', () => this.#onClusterChange())
+  readonly #services = new ObjectCache<KubeService>('services', (service) => {
+    if (service === undefined || isExported(service) || keyOf(service) === API_SERVICE) this.#onClusterChange()
+    else this.#schedule()
+  })
   readonly #slices = new ObjectCache<KubeSlice>('endpointslices', (slice) => {
     const service = slice && this.#services.objects.get(serviceKeyOf(slice))
     if (slice === undefined || (service !== undefined && isExported(service))) this.#onClusterChange()
@@ -55,6 +59,8 @@ export class Controller {
   #remote: readonly DatacenterImport[] = []
   #staleSince: ReadonlyMap<string, number> = new Map()
   #isExportDue = true
+  #wasReady = false
+  #reconciledAt = 0
   #timer: NodeJS.Timeout | undefined
   #delayMs = BATCH_MS
 
@@ -73,7 +79,7 @@ export class Controller {
     this.#writer = new Writer(api, () => this.#schedule())
     if (signal.aborted) return
     const unsubscribe = node.catalog.view.subscribe(() => this.#schedule())
-    const ticker = setInterval(() => this.#schedule(), Math.ceil(Math.min(TICK_MS, settings.expireAfterMs / 10)))
+    const ticker = setInterval(() => this.#tick(), Math.ceil(Math.min(TICK_MS, settings.expireAfterMs / 10)))
     signal.addEventListener('abort', () => {
       unsubscribe()
       clearInterval(ticker)
@@ -95,6 +101,12 @@ export class Controller {
     for await (this.#remote of this.#node.federation.imports({ signal: this.#signal })) this.#schedule()
   }
 
+  /** Time matters only for retries and expiry, and for renewing the slices' timestamps. */
+  #tick(): void {
+    const isWaiting = this.#isExportDue || this.#writer.hasPending || this.#staleSince.size > 0 || !this.#wasReady
+    if (isWaiting || performance.now() - this.#reconciledAt >= this.#settings.expireAfterMs / 10) this.#schedule()
+  }
+
   #onClusterChange(): void {
     this.#isExportDue = true
     this.#schedule()
@@ -104,13 +116,14 @@ export class Controller {
     if (this.#signal.aborted) return
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined
-      const startedAt = performance.now()
+      this.#reconciledAt = performance.now()
+      this.#wasReady = this.#node.catalog.isReady
       try {
         this.#report(this.#reconcile(Date.now()))
       } catch (error) {
         this.#report([problem('API', `cannot reconcile: ${errorMessage(error)}`)])
       }
-      this.#delayMs = Math.ceil(Math.max(BATCH_MS, 4 * (performance.now() - startedAt))) // leaves time for gossip
+      this.#delayMs = Math.ceil(Math.max(BATCH_MS, 4 * (performance.now() - this.#reconciledAt))) // leaves time for gossip
     }, this.#delayMs)
   }
 
@@ -149,7 +162,7 @@ export class Controller {
   }
 
   #cluster(): ReturnType<typeof identify> {
-    return identify(this.#services.objects.get('default/kubernetes'))
+    return identify(this.#services.objects.get(API_SERVICE))
   }
 
   /** An agent that does not import still reports conflicts. */

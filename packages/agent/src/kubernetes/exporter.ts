@@ -15,6 +15,7 @@ export class Exporter {
   readonly #expireAfterMs: number
   #listed: Required<Pick<ExternalNode, 'name' | 'address' | 'services'>> | undefined
   #staleSince: number | undefined
+  #retainedAs: 'stale' | 'expired' | undefined
 
   constructor(catalog: Catalog, expireAfterMs: number) {
     this.#catalog = catalog
@@ -40,7 +41,7 @@ export class Exporter {
     if (this.#listed !== undefined && this.#listed.name !== cluster.name)
       this.#catalog.deregisterNode(this.#listed.name)
     this.#listed = { ...cluster, services }
-    this.#staleSince = undefined
+    this.#staleSince = this.#retainedAs = undefined
   }
 
   /**
@@ -56,8 +57,11 @@ export class Exporter {
       this.#listed = undefined
       return
     }
+    const state = ageMs < this.#expireAfterMs ? 'stale' : 'expired'
+    if (state === this.#retainedAs) return
+    this.#retainedAs = state
     const expired = { id: 'kubernetes', name: 'Export has expired', status: 'critical' } as const
-    const checks = ageMs < this.#expireAfterMs ? [] : [expired]
+    const checks = state === 'stale' ? [] : [expired]
     this.#catalog.registerNode({ name, address, checks, services: [...services, manifestOf(services, false)] })
   }
 }

@@ -57,6 +57,7 @@ export class ObjectCache<T extends KubeObject> {
       for (const object of page.items) objects.set(keyOf(object), trim(object))
     } while ((page.metadata.continue ?? '') !== '')
     this.objects = objects
+    this.#onChange()
     return page.metadata.resourceVersion
   }
 
@@ -78,6 +79,7 @@ export class ObjectCache<T extends KubeObject> {
   }
 
   #setError(error: string | undefined): void {
+    if (error === undefined && this.isCurrent) return
     this.error = error
     this.isCurrent = error === undefined
     this.#onChange()

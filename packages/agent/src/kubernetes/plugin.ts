@@ -17,7 +17,8 @@ function kubernetes(settings: KubernetesSettings): Plugin {
       let controller: Controller | undefined
       context.hook('start', async () => {
         const { startController } = await import('./controller.ts')
-        const warn = ({ code, message }: Finding): void => context.warn({ code, message, peer: message })
+        // A message starts with its subject. Each subject gets its own rate limit.
+        const warn = ({ code, message }: Finding): void => context.warn({ code, message, peer: message.split(': ')[0] })
         controller = await startController(context.node as unknown as CatalogNodeApi, settings, warn, stop.signal)
       })
       context.hook('leave', () => {

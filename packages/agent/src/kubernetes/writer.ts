@@ -29,6 +29,10 @@ export class Writer {
     this.#onIdle = onIdle
   }
 
+  get hasPending(): boolean {
+    return this.#pending.size > 0
+  }
+
   /** The failures of the writes that are still needed. */
   get problems(): Finding[] {
     return [...this.#pending.values()].flatMap((pending) => pending.problem ?? [])
