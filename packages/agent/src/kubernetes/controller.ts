@@ -117,13 +117,15 @@ export class Controller {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined
       this.#reconciledAt = performance.now()
+      const before = process.cpuUsage()
       this.#wasReady = this.#node.catalog.isReady
       try {
         this.#report(this.#reconcile(Date.now()))
       } catch (error) {
         this.#report([problem('API', `cannot reconcile: ${errorMessage(error)}`)])
       }
-      this.#delayMs = Math.ceil(Math.max(BATCH_MS, 4 * (performance.now() - this.#reconciledAt))) // leaves time for gossip
+      const cpuMs = process.cpuUsage(before).user / 1000
+      this.#delayMs = Math.ceil(Math.max(BATCH_MS, 2 * cpuMs)) // leaves time for gossip
     }, this.#delayMs)
   }
 
