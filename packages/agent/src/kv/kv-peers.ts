@@ -36,11 +36,11 @@ export class KvPeers {
   #neighbors = ''
 
   constructor(context: PluginContext) {
-    const { handle, request } = context.use(rpc())
+    const calls = context.use(rpc())
     this.#context = context
     this.#location = new Promise((resolve) => (this.#setLocation = resolve))
-    this.#request = (member, identity) => request(member, METHOD, identity, { timeoutMs: TIMEOUT_MS })
-    handle(METHOD, (payload, { from }) => this.#respond(from, Buffer.from(payload).toString()))
+    this.#request = (member, identity) => calls.request(member, METHOD, identity, { timeoutMs: TIMEOUT_MS })
+    calls.handle(METHOD, (payload, { from }) => this.#respond(from, Buffer.from(payload).toString()))
     context.onEvent((event) => {
       if (event.type !== 'join' && event.type !== 'update' && event.type !== 'leave' && event.type !== 'fail') return
       this.#notAgents.delete(event.member.name)

@@ -97,5 +97,5 @@ function rejectConflicts({ query }: ConsulRequest, names: readonly string[]): vo
   const present = names.filter((name) => query.has(name)).sort()
   if (present.length < 2) return
   const flags = new URLSearchParams(present.map((name): [string, string] => [name, query.get(name) ?? '']))
-  throw new ConsulError(400, `Conflicting flags: ${flags}`)
+  throw new ConsulError(400, `Conflicting flags: ${flags.toString()}`)
 }

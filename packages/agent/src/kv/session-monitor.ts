@@ -126,7 +126,8 @@ export class SessionMonitor {
     const isOwn = session.agent === this.#agent
     this.#ending.add(session.id)
     if (!isOwn) await this.#pause(RETRY_MS * (0.25 + Math.random()))
-    while (this.#known.has(session.id) && !this.#signal.aborted && (isOwn || this.#mustEnd(session)))
+    const isDue = (): boolean => !this.#signal.aborted && (isOwn || this.#mustEnd(session))
+    while (this.#known.has(session.id) && isDue())
       await this.#sessions.destroy(session).then(
         () => this.#known.delete(session.id),
         () => this.#pause(RETRY_MS),

@@ -18,10 +18,15 @@ function storeOf({ agent }: KvAgent): StrongStore {
   return agent.strongStore as StrongStore
 }
 
-/** Shortens the leases of an agent, which are otherwise at least 5 seconds. */
-function shortenLeases(agent: KvAgent): void {
+/** Shortens the leases of an agent, which are otherwise at least 5 seconds. Returns the requested TTLs. */
+function shortenLeases(agent: KvAgent): number[] {
+  const requested: number[] = []
   const grant = storeOf(agent).grantLease.bind(storeOf(agent))
-  vi.spyOn(storeOf(agent), 'grantLease').mockImplementation(() => grant(1000))
+  vi.spyOn(storeOf(agent), 'grantLease').mockImplementation((ttlMs) => {
+    requested.push(ttlMs)
+    return grant(1000)
+  })
+  return requested
 }
 
 /** Ends a session as the expiry of its lease would. */
@@ -163,7 +168,7 @@ describe('locks', () => {
     expect(await a.text(`PUT session/destroy/${Session}`)).toBe('true')
     const { entries } = await storeOf(a).read({ prefix: 'consul/' })
     expect(entries.filter(({ key }) => key.startsWith('consul/kv/'))).toHaveLength(153)
-    expect(entries.filter(({ key, value }) => `${key}${Buffer.from(value)}`.includes(Session))).toEqual([])
+    expect(entries.filter(({ key, value }) => `${key}${Buffer.from(value).toString()}`.includes(Session))).toEqual([])
   })
 })
 
@@ -181,9 +186,9 @@ describe('sessions', () => {
 
   it('end when their TTL passes, which wakes blocking queries', async () => {
     const a = await KvAgent.start('a', STRONG)
-    shortenLeases(a)
+    const requested = shortenLeases(a)
     const released = await hold(a, a, { TTL: '10s' })
-    expect(storeOf(a).grantLease).toHaveBeenCalledWith(20_000)
+    expect(requested).toContain(20_000)
     await released()
   })
 
