@@ -56,6 +56,7 @@ export function healthServiceJson(instance: ServiceInstance): object {
 
 /** A check in Consul's format. */
 export interface CheckJson {
+  readonly Node: string
   readonly CheckID: string
   readonly Status: string
 }

@@ -39,8 +39,6 @@ export function checkIdentifier(what: string, name: string): string {
  * Validates a registration, and returns a frozen copy with all defaults. Equal services have equal JSON.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
- * @example
- * const { id, weights } = toService({ name: 'orders', port: 8080 })
  */
 export function toService(input: ServiceRegistration): Service {
   checkOptionTypes(input, {
@@ -82,8 +80,6 @@ export function toService(input: ServiceRegistration): Service {
  * Like {@link toService}, for a node.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
- * @example
- * const { meta } = toNode({ name: 'rds', address: 'db.example.com' })
  */
 export function toNode(input: NodeUpdate & { readonly name: string }): NodeDescription {
   checkOptionTypes(input, {

@@ -20,8 +20,6 @@ export function checkQuery<Options extends InstanceQuery>(
  * Filters and orders instances. Those without an estimate of the round-trip time come last.
  *
  * @param rtt - Estimates the round-trip time between two members, like `node.rtt()`: `b` defaults to this node.
- * @example
- * const passing = selectInstances([], { passing: true }, () => undefined)
  */
 export function selectInstances(
   instances: readonly ServiceInstance[],

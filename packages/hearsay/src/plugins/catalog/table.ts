@@ -21,10 +21,6 @@ interface ServiceRow {
 
 /**
  * A copy of a datacenter's catalog, indexed by node and by service. Writing what it already has changes nothing.
- *
- * @example
- * const table = new CatalogTable('dc1', Date.now)
- * table.set(toNode({ name: 'db-1', address: '10.0.0.7' }), [toService({ name: 'postgres', port: 5432 })])
  */
 export class CatalogTable implements CatalogView {
   readonly datacenter: string

@@ -12,22 +12,20 @@ export class Watches {
   /** @param ready - Resolves when the view is complete. */
   constructor(view: CatalogView, ready: Promise<void>) {
     view.subscribe((changed) => this.#wake(changed))
-    void ready.then(() => {
-      this.#isReady = true
-      this.#wake(this.#waiting.keys())
-    })
+    void ready.then(() => (this.#isReady = true)).then(() => this.#wake(this.#waiting.keys()))
   }
 
   /** Yields the result of `select` whenever it has other instances than the last one. */
   open(service: string, select: () => Instances, signal: AbortSignal | undefined): AsyncIterableIterator<Instances> {
     const resource = `service:${service.toLowerCase()}` as const
     const ended = new AbortController()
+    const signals = signal === undefined ? [ended.signal] : [ended.signal, signal]
     let last: Instances | undefined
     const next = async (): Promise<IteratorResult<Instances, undefined>> => {
-      while (!this.#isClosed && !ended.signal.aborted && signal?.aborted !== true) {
+      while (!this.#isClosed && !signals.some(({ aborted }) => aborted)) {
         const value = this.#isReady ? select() : undefined
         if (value !== undefined && !hasSameItems(value, last)) return { done: false, value: (last = value) }
-        await this.#nextChange(resource, signal === undefined ? [ended.signal] : [ended.signal, signal])
+        await this.#nextChange(resource, signals)
       }
       return { done: true, value: undefined }
     }
