@@ -84,6 +84,7 @@ describe('TTL checks', () => {
     const paused = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 30_000)
     vi.advanceTimersByTime(1000)
     paused.mockRestore()
+    expect(services.check('service:web')?.status).toBe('passing')
     await services.updateCheck('service:web', 'passing')
     vi.advanceTimersByTime(999)
     expect(history).toEqual(['passing'])

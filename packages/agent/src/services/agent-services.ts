@@ -157,7 +157,7 @@ export class AgentServices {
   async updateCheck(id: string, status: HealthStatus, output = ''): Promise<void> {
     this.#assertOpen()
     checkOptionTypes({ id, output }, { id: ['string'], output: ['string'] })
-    if (!['passing', 'warning', 'critical'].includes(status)) reject(`Invalid check status: '${String(status)}'`)
+    if (!['passing', 'warning', 'critical'].includes(status)) reject(`Invalid check status: '${status}'`)
     const check = this.#registry.check(id)
     if (check?.definition.type !== 'ttl')
       throw new HearsayError('ERR_NO_SUCH_CHECK', `CheckID "${id}" does not have associated TTL`)

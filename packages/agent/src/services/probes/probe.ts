@@ -1,4 +1,4 @@
-import { lookup, type LookupAddress } from 'node:dns'
+import { lookup } from 'node:dns'
 import { isIP, type LookupFunction } from 'node:net'
 import type { HealthStatus } from 'hearsay/plugins'
 import type { Check } from '../definitions.ts'
@@ -31,20 +31,17 @@ export function failure(what: string, error: unknown, signal: AbortSignal): Chec
   return { status: 'critical', output: `${what}: ${reasons.join('; ')}` }
 }
 
-const lookups = new Map<string, Promise<LookupAddress[]>>()
+const lookups = new Map<string, Parameters<LookupFunction>[2][]>()
 
 /** A lookup cannot be cancelled, so probes share it. Otherwise lookups would pile up while the name server hangs. */
 const sharedLookup: LookupFunction = (host, _options, callback) => {
-  const pending =
-    lookups.get(host) ??
-    new Promise<LookupAddress[]>((resolve, reject) => {
-      lookup(host, { all: true }, (error, addresses) => (error ? reject(error) : resolve(addresses)))
-    }).finally(() => lookups.delete(host))
-  lookups.set(host, pending)
-  pending.then(
-    (addresses) => callback(null, addresses),
-    (error: Error) => callback(error, []),
-  )
+  const waiting = lookups.get(host) ?? []
+  if (waiting.push(callback) > 1) return
+  lookup(host, { all: true }, (error, addresses) => {
+    lookups.delete(host)
+    for (const each of waiting) each(error, addresses)
+  })
+  lookups.set(host, waiting)
 }
 
 /** Returns the options for `net.connect()` and `tls.connect()`. All addresses of a host name are tried. */

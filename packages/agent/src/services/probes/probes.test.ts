@@ -139,7 +139,7 @@ describe.concurrent('other checks', () => {
     expect(await run({ grpc: await listen(createServer()) })).toMatch(/^critical/)
   })
 
-  it.skipIf(process.platform === 'win32')('run programs, and kill those that hang or flood', async () => {
+  it('run programs, and kill those that hang or flood', async () => {
     const exits = await Promise.all([0, 1, 2].map((code) => run({ args: ['sh', '-c', `printf hi; exit ${code}`] })))
     expect(exits).toEqual(['passing: hi', 'warning: hi', 'critical: hi'])
     expect(await run({ args: ['sleep', '60'], timeoutMs: 50 })).toBe('critical: Script sleep: timed out after 50ms')
@@ -162,7 +162,7 @@ describe('a thousand checks', () => {
       ],
     }))
     await agent.services.configure({ services: all })
-    while (started < 1200) {
+    for (const isDone = (): boolean => started >= 1200; !isDone(); ) {
       const before = started
       await new Promise(setImmediate)
       mostPerTurn = Math.max(mostPerTurn, started - before)

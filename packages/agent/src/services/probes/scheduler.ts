@@ -30,14 +30,16 @@ export class ProbeScheduler {
     const intervalMs = Math.max(MIN_INTERVAL_MS, check.intervalMs ?? 0)
     let controller: AbortController | undefined
     let isStopped = false
+    const finish = (result: CheckResult): void => {
+      if (isStopped) return
+      cancel = setDeadline(intervalMs, () => this.#enqueue(run))
+      onResult(result)
+    }
     const run = (): void => {
       controller = new AbortController()
-      const running = this.#run(check, controller).then((result) => {
-        this.#running.delete(running)
-        if (isStopped) return
-        cancel = setDeadline(intervalMs, () => this.#enqueue(run))
-        onResult(result)
-      })
+      const running: Promise<void> = this.#run(check, controller)
+        .then(finish)
+        .finally(() => this.#running.delete(running))
       this.#running.add(running)
     }
     let cancel = setDeadline(Math.random() * Math.min(intervalMs, staggerMs), () => this.#enqueue(run))
