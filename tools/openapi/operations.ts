@@ -19,7 +19,6 @@ export interface Details {
 export type Operation = readonly [route: string, response: string, summary: string, details?: Details]
 
 /** The routes under `/v1/hearsay/`, by tag. */
-// biome-ignore format: one route per line
 export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
   Membership: [
     ['GET members', 'MembersResponse', 'List the members'],
@@ -89,7 +88,12 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
     ['POST config/reload', 'ReloadResponse', 'Reload the configuration'],
     ['GET health/live', 'LiveResponse', 'Check liveness', { isOpen: true }],
     ['GET health/ready', 'ReadyResponse', 'Check readiness', { isOpen: true, alsoStatus: 503 }],
-    ['GET identity', 'IdentityResponse', 'Have the agent prove its tokens', { isOpen: true, query: node.identityQuery }],
+    [
+      'GET identity',
+      'IdentityResponse',
+      'Have the agent prove its tokens',
+      { isOpen: true, query: node.identityQuery },
+    ],
     ['GET openapi.json', 'OpenApiDocument', 'Get this document'],
   ],
 }

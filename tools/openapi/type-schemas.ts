@@ -50,10 +50,10 @@ export class TypeSchemas {
   #union(types: readonly Type[]): Schema {
     if (types.length === 1) return this.of(types[0] as Type)
     // Sorted, because the compiler's order depends on unrelated files.
-    const values = types.flatMap((type) => (type.isLiteralType() ? [type.value] : [])).sort()
+    const values = types.flatMap((type) => (type.isLiteralType() ? [type.value] : [])).sort(byJson)
     const literals = values.join() === 'false,true' ? { type: 'boolean' } : { enum: values }
     const others = types.filter((type) => !type.isLiteralType()).map((type) => this.of(type))
-    others.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1))
+    others.sort(byJson)
     return others.length === 0 ? literals : { anyOf: values.length === 0 ? others : [literals, ...others] }
   }
 
@@ -78,6 +78,10 @@ export class TypeSchemas {
     const text = this.#checker.getDocumentationCommentOfSymbol(symbol)
     return text === '' ? {} : { description: text.replace(/\{@link ([^}]+)\}/g, '`$1`') }
   }
+}
+
+function byJson(a: unknown, b: unknown): number {
+  return JSON.stringify(a) < JSON.stringify(b) ? -1 : 1
 }
 
 function isUndefined({ flags }: Type): boolean {

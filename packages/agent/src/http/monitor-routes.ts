@@ -45,13 +45,12 @@ export function serveMonitorRoute(target: MonitorTarget, request: IncomingMessag
   const handle = ROUTES.get(url)
   const hasBody = (headers['content-length'] ?? headers['transfer-encoding']) !== undefined
   if (handle === undefined || method !== 'GET' || hasBody) return false
-  const startedAt = performance.now()
-  handle(target).then(
-    ({ status, contentType, text }) => {
-      response.writeHead(status, { 'content-type': contentType, 'content-length': Buffer.byteLength(text) }).end(text)
-      target.metrics.requests.add(url, method, String(status), performance.now() - startedAt)
-    },
-    (error: unknown) => sendInternalError(response, error),
-  )
+  const respond = async (): Promise<void> => {
+    const startedAt = performance.now()
+    const { status, contentType, text } = await handle(target)
+    response.writeHead(status, { 'content-type': contentType, 'content-length': Buffer.byteLength(text) }).end(text)
+    target.metrics.requests.add(url, method, String(status), performance.now() - startedAt)
+  }
+  respond().catch((error: unknown) => sendInternalError(response, error))
   return true
 }

@@ -32,7 +32,7 @@ const put = (path: string, body?: unknown): Promise<unknown> =>
 const register = (Port: number): Promise<unknown> => put('/v1/agent/service/register', { Name: 'web', Port })
 
 function untilNoted(text: string): Promise<unknown> {
-  const { calls } = vi.mocked(process.stderr.write).mock
+  const { calls } = vi.mocked(process.stderr, true).write.mock
   return waitUntil(`the watch prints "${text}"`, () => calls.some(([line]) => String(line).includes(text)))
 }
 

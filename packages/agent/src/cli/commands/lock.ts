@@ -2,7 +2,6 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:os'
 import { Command } from 'commander'
-import { ProcessGroup } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
@@ -48,6 +47,7 @@ async function run(key: string, command: string[], options: ClientOptions & { ti
 
 /** Returns the command's exit code once all of its processes have ended. @throws The reason of `lost`. */
 async function runUntil(lost: AbortSignal, [program = '', ...args]: string[], env: object): Promise<number> {
+  const { ProcessGroup } = await import('hearsay/internal')
   lost.throwIfAborted()
   const child = spawn(program, args, { stdio: 'inherit', detached: true, env: { ...process.env, ...env } })
   if (child.pid === undefined)

@@ -1,6 +1,5 @@
 import { Command } from 'commander'
 import { escapeForTerminal } from 'hearsay/internal/base'
-import { stringify } from 'lossless-json'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { follow, type FollowOptions } from '../follow.ts'
@@ -8,6 +7,7 @@ import { followConsul } from '../follow-consul.ts'
 import { examples } from '../help.ts'
 import { countUpTo, durationHelp, timerSeconds } from '../numbers.ts'
 import { kvPath, type KvPair, pairsOf } from './kv-client.ts'
+import { losslessJson } from './lossless-json.ts'
 
 /** `hearsay kv get`, `ls` and `watch`. */
 export function readCommands(): Record<'get' | 'ls' | 'watch', Command> {
@@ -35,7 +35,7 @@ async function printValue(key: string, options: ClientOptions): Promise<void> {
   const { client, output } = createContext(options)
   const [pair] = pairsOf(client, await client.consul(kvPath(key), { accept: [404] }))
   if (pair === undefined) throw new CliError(EXIT.notFound, `key "${escapeForTerminal(key)}" not found`)
-  if (output.mode === 'json') output.line(stringify(pair) ?? '')
+  if (output.mode === 'json') output.line(losslessJson().stringify(pair) ?? '')
   else if (output.mode === 'tsv') process.stdout.write(valueOf(pair))
   else output.line(valueOf(pair).toString().split('\n').map(escapeForTerminal).join('\n'))
 }
@@ -63,7 +63,7 @@ function printChanges(prefix: string, options: ClientOptions & FollowOptions): P
   }
   return follow(client, changes, options, ([key, entry]) => {
     const cells = entry === null ? [key, 'deleted'] : [key, 'set', valueOf(entry).toString()]
-    if (output.mode === 'json') output.line(stringify({ key, entry }) ?? '')
+    if (output.mode === 'json') output.line(losslessJson().stringify({ key, entry }) ?? '')
     else output.line(cells.map(escapeForTerminal).join(output.mode === 'tsv' ? '\t' : ' '))
     return true
   })

@@ -2,12 +2,12 @@ import { readFile } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
 import { Command } from 'commander'
 import { errorMessage, plural } from 'hearsay/internal/base'
-import { parse, stringify } from 'lossless-json'
 import { keyProblem } from '../../kv/entry.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
 import { kvPath, pairsOf } from './kv-client.ts'
+import { losslessJson } from './lossless-json.ts'
 
 /** `hearsay kv export` and `import`, in the format of `consul kv export`. */
 export function transferCommands(): Command[] {
@@ -29,7 +29,7 @@ async function exportKeys(prefix: string, options: ClientOptions): Promise<void>
   const { client, output } = createContext(options)
   const pairs = pairsOf(client, await client.consul(kvPath(prefix), { query: { recurse: '' }, accept: [404] }))
   const items = pairs.map(({ Key, Flags, Value }) => ({ key: Key, flags: Flags, value: Value ?? '' }))
-  output.line(stringify(items, null, '\t') ?? '')
+  output.line(losslessJson().stringify(items, null, '\t') ?? '')
 }
 
 async function importKeys(file: string, options: ClientOptions): Promise<void> {
@@ -48,7 +48,7 @@ async function importKeys(file: string, options: ClientOptions): Promise<void> {
 
 async function readExport(file: string): Promise<{ key: string; flags: string; body: Buffer }[]> {
   const json = await (file === '-' ? text(process.stdin) : readFile(file.replace(/^@/, ''), 'utf8'))
-  const items = parse(json, null, BigInt)
+  const items = losslessJson().parse(json, null, BigInt)
   if (!Array.isArray(items)) throw new Error('it is not a JSON array')
   return items.map((item: Readonly<Record<string, unknown>> | null, index) => {
     const { key, flags = 0n, value = '' } = item ?? {}
