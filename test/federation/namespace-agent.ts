@@ -42,7 +42,7 @@ export class NamespaceAgent {
       const options = { socketPath: this.#socketPath, path, method, signal: AbortSignal.timeout(30_000) }
       request(options, (response) => {
         const lastContactMs = Number(response.headers['x-consul-lastcontact'])
-        text(response).then((body) => resolve({ status: response.statusCode ?? 0, body, lastContactMs }), onError)
+        text(response).then((all) => resolve({ status: response.statusCode ?? 0, body: all, lastContactMs }), onError)
       })
         .on('error', onError)
         .end(JSON.stringify(body))

@@ -17,7 +17,7 @@ export interface VirtualDatacenter {
   readonly gateways: readonly [VirtualGateway, ...VirtualGateway[]]
   readonly member: FederatedNode
   /** Returns all current nodes, for partitions. */
-  nodes(): HearsayNode[]
+  readonly nodes: () => HearsayNode[]
   /** Kills a gateway's process, and starts it again. */
   restart(gateway: VirtualGateway, join?: readonly string[]): Promise<void>
 }

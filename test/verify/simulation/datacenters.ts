@@ -41,12 +41,6 @@ export const check: Check = {
       's',
     )
 
-    const wanBytes = (): number =>
-      datacenters.flatMap(({ gateways }) => gateways).reduce((sum, { wan }) => sum + wan.stats().bytesSent, 0)
-    const before = wanBytes()
-    await net.advance(5000)
-    report.figure('idle WAN traffic of a gateway', (wanBytes() - before) / 5 / (2 * names.length), 'bytes/s')
-
     for (const [kind, targetMs] of Object.entries(TARGETS_MS)) {
       const [name, replicate] = kind === 'replicated' ? ['service-0', true] : ['service-1', false]
       let slowestMs = 0

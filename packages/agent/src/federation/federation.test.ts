@@ -10,8 +10,8 @@ const acl = { tokens: { shared: { secret: SECRET, rules: ['kv:app/:write'] } } }
 const agents: Agent[] = []
 
 async function start(name: string, datacenter: string, options: AgentOptions = {}): Promise<Agent> {
-  const any = '127.0.0.1:0'
-  const agent = await createAgent({ name, datacenter, bind: any, http: any, dns: any, acl, ...options })
+  const free = '127.0.0.1:0'
+  const agent = await createAgent({ name, datacenter, bind: free, http: free, dns: free, acl, ...options })
   agents.push(agent)
   return agent
 }

@@ -35,7 +35,7 @@ export async function forward(
   const readsCatalog = permissions.allows('service', '', 'read') && permissions.allows('node', '', 'read')
   const token = tokenOf(request) === generatedToken ? 'local' : tokenOf(request) // the secret of this agent stays here
   const search = new URLSearchParams([...query].filter(([name]) => name !== 'token'))
-  const payload = pack({ method, url: `${url.split('?', 1)[0]}?${search}`, token, readsCatalog }, body)
+  const payload = pack({ method, url: `${url.split('?', 1)[0]}?${search.toString()}`, token, readsCatalog }, body)
   const idempotent = method === 'GET'
   const waitMs = idempotent && query.has('index') ? (waitParam(request) * 17) / 16 : 0
   try {

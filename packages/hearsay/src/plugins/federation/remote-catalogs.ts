@@ -29,12 +29,12 @@ export class RemoteCatalogs {
   #isListing = false
   #stopTicks: (() => void) | undefined
 
-  constructor(context: Context, catalog: Catalog, { request, handle }: RpcApi, timing: Timing) {
+  constructor(context: Context, catalog: Catalog, rpc: RpcApi, timing: Timing) {
     const { host, node } = context
     this.#context = context
     this.#catalog = catalog
     this.mirrors = new ScopeCache(host)
-    this.pool = new GatewayPool(host, { name: node.name, request, handle }, (datacenter) => this.#gateways(datacenter))
+    this.pool = new GatewayPool(host, { ...rpc, name: node.name }, (datacenter) => this.#gateways(datacenter))
     this.#mirrorContext = { host, timing, pool: this.pool, onChange: ({ service }) => this.#notify(service) }
   }
 
