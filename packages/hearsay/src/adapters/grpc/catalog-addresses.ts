@@ -23,8 +23,12 @@ export class CatalogAddresses implements AddressSource {
       ? [selectInstances(this.#catalog.view.instances(service), { tags }, () => undefined)]
       : this.#catalog.watch(service, { tags, signal: stop.signal })
     void (async () => {
-      for await (const instances of results)
+      let hasResult = false
+      for await (const instances of results) {
+        hasResult = true
         if (!stop.signal.aborted) listener(instances.filter(matches).map(({ host, port }) => ({ host, port })))
+      }
+      if (!hasResult && !stop.signal.aborted) listener([]) // the node closed before it had the catalog
     })()
     return () => stop.abort()
   }

@@ -123,6 +123,15 @@ describe.each([
     await waitUntil('calls fail', async () => (await call()).includes('none of the 3 instances of "names"'))
   })
 
+  it('fails the calls that wait for the catalog when the node closes', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode({ join: '10.9.9.9:7946', plugins: [grpcResolver(grpc, { source: 'catalog' })] })
+    const result = connect('hearsay:///names').call()
+    await new Promise((resolve) => setImmediate(resolve))
+    await net.settle(node.close())
+    expect(await result).toContain('is closed')
+  })
+
   it('keeps a suspect, and drops it once it has failed', async () => {
     const { net, node, add } = await cluster()
     const [a] = [await add('a'), await add('b')]

@@ -1,4 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { randomInt, Rng } from '../../base/rng.ts'
+import type { PeerId } from '../../core/env.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { CATALOG_PROTOCOL, CATALOG_TAGS, type CatalogMessage } from '../../protocols/state/catalog/protocol.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { catalog, type CatalogOptions, type ServiceInstance } from '../index.ts'
 
@@ -188,6 +192,50 @@ describe('a restart', () => {
     expect([kept.includes(''), dropped.lastIndexOf('n1/dropped passing')]).toEqual([false, 0])
   })
 
+  it.each(['stays away', 'returns'])('ends on a node that was paused meanwhile, if the owner %s', async (fate) => {
+    const { net, a, b, dropped } = await restarting('announced')
+    if (fate === 'returns') await net.restart(b)
+    await net.advance(2000)
+    net.pause(a)
+    await net.advance(3000)
+    net.resume(a)
+    await net.advance(25_000)
+    expect([dropped.at(-1), a.stats().catalog.restarting]).toEqual(['', []])
+  })
+
+  it('does not make an instance healthier than its node was', async () => {
+    const { net, a, b } = await cluster(3)
+    b.catalog.register({ name: 'web' })
+    b.catalog.updateNode({ checks: [{ id: 'maintenance', status: 'critical' }] })
+    await net.advance(1000)
+    const seen = follow(a.catalog.watch('web'))
+    await net.restart(b)
+    await net.advance(20_000)
+    expect(seen).toEqual([''])
+  })
+
+  it('onto another address leaves an instance at its old one until it is registered again', async () => {
+    const { net, start, a, b } = await restarting('announced')
+    const hosts = (): string[] => a.catalog.view.instances('kept').map(({ host }) => host)
+    const before = hosts()
+    const successor = await start('n1')
+    await net.advance(3000)
+    expect([successor.address === b.address, hosts()]).toEqual([false, before])
+    successor.catalog.register({ name: 'kept' })
+    await net.advance(1000)
+    expect(hosts()).toEqual([a.member('n1')?.host])
+  })
+
+  it('ends at the start of a final leave', async () => {
+    const { net, b, dropped } = await restarting('announced')
+    const successor = await net.restart(b)
+    await net.advance(2000)
+    const leaving = successor.leave()
+    await net.advance(50)
+    expect(dropped.at(-1)).toBe('')
+    await net.settle(leaving)
+  })
+
   it('in a loop does not keep an old instance listed for ever', async () => {
     const { net, b, dropped } = await restarting('crash')
     for (let [i, node] = [0, b]; i < 6; i++) {
@@ -236,6 +284,23 @@ describe('a node that joins', () => {
     expect(counts).toEqual([1350])
   })
 
+  it('is not declared ready by a member that is still catching up itself', async () => {
+    const { net, start, a, b } = await cluster(2)
+    b.catalog.register({ name: 'web', meta: { pad: 'x'.repeat(4000) } })
+    const alone = await net.createNode({ name: 'alone', plugins: [catalog()] })
+    await net.advance(1000)
+    await net.settle(alone.join(a.address))
+    const heal = net.partition([alone], [a, b])
+    const late = await start('late', 'alone')
+    const healLate = net.partition([late], [a, b])
+    const seen = follow(late.catalog.watch('web'))
+    await net.advance(1500)
+    heal()
+    healLate()
+    await net.advance(5000)
+    expect(seen).toEqual(['n1/web passing'])
+  })
+
   it('becomes ready although one member is reachable only by datagrams', async () => {
     const { net, start, a, b, c } = await cluster(3)
     c.catalog.register({ name: 'web', meta: { pad: 'x'.repeat(4000) } })
@@ -265,6 +330,28 @@ describe('an external node', () => {
     expect(seen).toEqual(['rds/db passing, rds/replica passing', 'rds/db passing', ''])
   })
 
+  it('stays healthy when a failed member that listed it restarts', async () => {
+    const { net, a, b, c } = await cluster(4)
+    for (const node of [b, c]) node.catalog.registerNode(rds)
+    await net.advance(1000)
+    const seen = follow(a.catalog.watch('db'))
+    net.crash(b)
+    await net.until(() => a.member('n1')?.status === 'failed')
+    await net.restart(b)
+    await net.advance(20_000)
+    expect(seen).toEqual(['rds/db passing, rds/replica passing'])
+  })
+
+  it('stays listed when its member starts to gossip it', async () => {
+    const { a } = await cluster(2)
+    a.catalog.registerNode(rds, { gossip: false })
+    const counts: number[] = []
+    a.catalog.view.subscribe(() => counts.push(a.catalog.view.instances('db').length))
+    const { createIndex } = a.catalog.view.node('rds') ?? {}
+    a.catalog.registerNode(rds)
+    expect([a.catalog.view.node('rds')?.createIndex, counts]).toEqual([createIndex, [2]])
+  })
+
   it('can be listed on one node only, and cannot replace a member', async () => {
     const { net, a, b } = await cluster(2)
     a.catalog.registerNode(rds, { gossip: false })
@@ -282,4 +369,71 @@ it('rejects entries over the limits without changing anything', async () => {
   const services = Array.from({ length: 280 }, (_, i) => ({ name: `s${i}`, tags: tags(16) }))
   expect(() => a.catalog.registerNode({ name: 'big', address: 'host', services })).toThrow(/limit is 16777216/)
   expect(a.stats().catalog).toMatchObject({ nodes: 2, services: 0 })
+})
+
+it('lists single changes exactly as a node that reads the whole table does', async () => {
+  const { net, start, a, b, c } = await cluster(3)
+  const rng = new Rng(1)
+  const int = (bound: number): number => randomInt(() => rng.next(), bound)
+  const service = (id: number) => ({ id: `i${id}`, name: `s${int(3)}`, tags: [`t${int(9)}`] })
+  for (let step = 0; step < 150; step++) {
+    const { catalog: owner } = int(2) === 0 ? b : c
+    if (step % 50 === 25) {
+      for (let id = 0; id < 600; id++) owner.register(service(id))
+      for (let id = 0; id < 600; id++) owner.deregister(`i${id}`) // discards tombstones
+    } else if (int(3) === 0) owner.registerNode({ name: 'rds', address: 'db', services: [service(int(3))] })
+    else if (int(3) === 0) owner.deregister(`i${int(20)}`)
+    else owner.register(service(int(20)))
+    await net.advance(int(100))
+  }
+  await net.advance(2000)
+  const late = await start('late')
+  await net.settle(late.catalog.ready())
+  const contents = ({ catalog: { view } }: typeof a): unknown => [
+    [...view.services()],
+    ['n1', 'n2', 'rds'].map((node) => view.instancesOn(node).map(({ id, name, tags }) => [id, name, tags])),
+  ]
+  for (const node of [a, b, c]) expect(contents(node)).toEqual(contents(late))
+})
+
+describe('a faulty member', () => {
+  async function withFaultyMember() {
+    const { net, a } = await cluster(1)
+    const received: CatalogMessage[] = []
+    let send = (_message: CatalogMessage): void => {}
+    const setup = (context: PluginContext): object => {
+      context.mount(CATALOG_PROTOCOL, (env, peers) => {
+        send = (message) => context.run(() => env.send(peers.randomLive() as PeerId, message, 'connection'))
+        const onMessage = (_from: number, message: CatalogMessage): void => void received.push(message)
+        return { eventTypes: [], start() {}, onTimer() {}, onEvent() {}, onMessage }
+      })
+      return {}
+    }
+    const faulty = await net.createNode({ join: 'n0', plugins: [{ name: 'faulty', setup }] })
+    await net.advance(1000)
+    const push = (owner: number, version: number, bytes: number): void => {
+      const entries = [{ key: `k${version}`, version, value: new Uint8Array(bytes) }]
+      send({ tag: CATALOG_TAGS.push, deltas: [{ owner, since: 0, version, latest: version, floor: 0, entries }] })
+    }
+    const pull = async (...owners: number[]): Promise<number[]> => {
+      const cursors = owners.map((owner) => ({ owner, version: 0, floor: 0 }))
+      send({ tag: CATALOG_TAGS.pull, cursors, isFirstSync: false })
+      await net.advance(500)
+      const deltas = received.splice(0).flatMap((message) => ('remaining' in message ? message.deltas : []))
+      return deltas.map(({ latest }) => latest)
+    }
+    return { push, pull, own: Number.parseInt(faulty.instance, 16), other: Number.parseInt(a.instance, 16) }
+  }
+
+  it('cannot exceed the size limits with deltas that start at version 0', async () => {
+    const { push, pull, own } = await withFaultyMember()
+    for (let version = 1; version <= 5; version++) push(7, version, 60_000)
+    push(own, 1, 100_000)
+    expect(await pull(own, 7)).toEqual([2])
+  })
+
+  it('gets a table once, however often its pull names it', async () => {
+    const { pull, other } = await withFaultyMember()
+    expect(await pull(other, other, other)).toHaveLength(1)
+  })
 })

@@ -38,8 +38,8 @@ export class NodeCatalog implements Catalog {
   readonly #graceMs: number
   readonly #rtt: (a: string, b?: string) => number | undefined
   readonly #watches: Watches
-  readonly #waiting = new Set<Operation>()
-  readonly #ready: Promise<void>
+  /** The calls of {@link ready} that are waiting, each with the function that resolves it. */
+  readonly #waiting = new Map<Operation, () => void>()
   /** The version of this node's entries before it announced a restart. */
   #announcedAfter: number | undefined
   #isLeaving = false
@@ -57,8 +57,8 @@ export class NodeCatalog implements Catalog {
     this.#listing = listing
     this.#graceMs = graceMs
     this.#rtt = rtt
-    this.#ready = new Promise((resolve) => mounted.on('ready', () => resolve()))
-    this.#watches = new Watches(this.view, this.#ready)
+    this.#watches = new Watches(this.view, new Promise((resolve) => mounted.on('ready', () => resolve())))
+    mounted.on('ready', () => this.#waiting.forEach((resolve) => resolve()))
     context.hook('start', () => {
       this.#write([{ kind: 'restart', graceMs, isAnnounced: false }])
       this.updateNode({})
@@ -66,7 +66,8 @@ export class NodeCatalog implements Catalog {
     context.hook('leave', () => this.#leave())
     context.hook('close', () => {
       this.#watches.close()
-      for (const operation of this.#waiting) operation.fail(new HearsayError('ERR_CLOSED', 'the node was closed'))
+      for (const operation of this.#waiting.keys())
+        operation.fail(new HearsayError('ERR_CLOSED', 'the node was closed'))
     })
   }
 
@@ -162,10 +163,9 @@ export class NodeCatalog implements Catalog {
     const operation = new Operation(this.#context.host, signal)
     const message = `the catalog has not arrived after ${timeoutMs} ms: check that this node can join its cluster`
     operation.setIdleTimeout(timeoutMs, new HearsayError('ERR_NOT_CAUGHT_UP', message))
-    this.#waiting.add(operation)
     try {
       operation.throwIfFailed()
-      await operation.race(this.#ready)
+      await operation.race(new Promise<void>((resolve) => this.#waiting.set(operation, resolve)))
     } finally {
       operation.dispose()
       this.#waiting.delete(operation)
@@ -246,7 +246,7 @@ export class NodeCatalog implements Catalog {
     const since = this.#announcedAfter ?? this.#layer.own.version
     if (this.#announcedAfter === undefined) {
       this.#isLeaving = true
-      this.#delete([...this.#layer.own.entries.keys()].filter((key) => key !== '' && key !== keyOf(node.name)))
+      this.#delete([...this.#layer.own.entries.keys()].filter((key) => key !== keyOf(node.name)))
     }
     this.#context.run(() => this.#layer.pushReliably(since))
     if (this.#announcedAfter !== undefined && this.#context.membership.swim.layer.liveCount > 1)

@@ -3,7 +3,8 @@ import type { OwnerState } from '../../protocols/state/catalog/owner-state.ts'
 import type { Entry } from '../../protocols/state/catalog/protocol.ts'
 import type { Context } from '../shared/context.ts'
 import type { HealthCheck, NodeDescription, Service } from './api.ts'
-import { type CatalogRecord, decodeRecord, type RestartPolicy } from './entries.ts'
+import { type CatalogRecord, decodeRecord, keyOf, type RestartPolicy } from './entries.ts'
+import { worstStatus } from './records.ts'
 import { CatalogTable } from './table.ts'
 
 const ALIVE: HealthCheck = Object.freeze({
@@ -19,26 +20,36 @@ const NOT_REGISTERED: HealthCheck = Object.freeze({
   ...FAILED,
   id: '_restart',
   name: 'Restart',
-  output: 'The node failed and restarted, and has not registered this instance again',
+  output: 'The node was critical before it restarted, and has not registered this instance again',
 })
 
 /** What this node last knew of a member's entries. It outlives the member's state in the protocol. */
 interface Owner {
   readonly instance: number
-  readonly version: number
-  readonly records: ReadonlyMap<string, CatalogRecord>
+  version: number
+  readonly records: Map<string, CatalogRecord>
   /** The records of earlier instances that this one has not written again. */
-  readonly inherited: Map<string, { readonly record: CatalogRecord; readonly expiresAt: number }>
+  readonly inherited: Map<string, Inherited>
   readonly restart: RestartPolicy
   isFailed: boolean
   /** Set when the instance is gone, and its successor's state is awaited. */
   expiresAt: number | undefined
 }
 
+interface Inherited {
+  readonly record: CatalogRecord
+  readonly expiresAt: number
+  /** Whether an instance has failed since it wrote the record. */
+  readonly isFailed: boolean
+  /** The description that the record's node had before the restart. */
+  readonly node: NodeDescription
+}
+
 /** One owner's description of a node. Several members can describe the same external node. */
 interface Claim {
   readonly node: NodeDescription
-  readonly services: readonly Service[]
+  /** By id. */
+  readonly services: Map<string, Service>
   /** The lowest rank is listed. */
   readonly rank: number
 }
@@ -82,9 +93,11 @@ export class Listing {
   }
 
   /** Sets or removes a node that only this node lists, and returns whether it was listed. */
-  setLocal(name: string, listed: Omit<Claim, 'rank'> | undefined): boolean {
+  setLocal(name: string, listed: { node: NodeDescription; services: readonly Service[] } | undefined): boolean {
+    this.#flush() // a gossiped description may be about to replace the local one
     const wasListed = this.#claims.get(name)?.has(LOCAL) === true
-    this.#claim(name, LOCAL, listed && { ...listed, rank: RANKS.local })
+    const services = new Map(listed?.services.map((service) => [service.id, service]))
+    this.#claim(name, LOCAL, listed && { node: listed.node, services, rank: RANKS.local })
     return wasListed
   }
 
@@ -93,8 +106,36 @@ export class Listing {
     const members = [...this.#changedOwners]
     this.#changedOwners.clear()
     this.table.batch(() => {
-      for (const member of members) this.#list(member, this.#update(member))
+      for (const member of members) if (!this.#patch(member)) this.#list(member, this.#update(member))
     })
+  }
+
+  /** Lists only the changed services of a live member, or returns false if anything else has changed. */
+  #patch(member: string): boolean {
+    const [state, owner] = [this.#stateOf(member), this.#owners.get(member)]
+    if (state === undefined || state.owner !== owner?.instance || state.version <= owner.version) return false
+    if (owner.isFailed || owner.expiresAt !== undefined || state.floor > owner.version) return false
+    if (this.#context.node.member(member) === undefined) return false
+    const changes: Entry[] = []
+    for (const entry of state.entries.values()) if (entry.version > owner.version) changes.push(entry)
+    if (changes.some(({ key }) => !/^[^\n]+\n[^\n]+$/.test(key))) return false
+    owner.version = state.version
+    for (const entry of changes) {
+      const [node = '', id = ''] = entry.key.split('\n')
+      const record = this.#decode(member, entry)
+      const claim = this.#claims.get(node)?.get(member)
+      owner.inherited.delete(entry.key)
+      if (record?.kind === 'service') {
+        owner.records.set(entry.key, record)
+        claim?.services.set(id, record.service)
+      } else {
+        owner.records.delete(entry.key)
+        claim?.services.delete(id)
+      }
+      if (claim !== undefined && claim === this.#bestClaim(node))
+        this.table.setService(node, id, claim.services.get(id))
+    }
+    return true
   }
 
   /** Returns what to list for a member now. */
@@ -119,9 +160,11 @@ export class Listing {
     const inherited: Owner['inherited'] = previous?.inherited ?? new Map()
     if (previous !== undefined && previous.instance !== instance) {
       const expiresAt = previous.expiresAt ?? this.#deadline(name, previous)
-      for (const [key, record] of previous.records) inherited.set(key, { record, expiresAt })
-      if (previous.isFailed)
-        for (const [key, old] of inherited) inherited.set(key, { ...old, record: asCritical(old.record) })
+      for (const [key, record] of previous.records) {
+        const host = record.kind === 'service' ? previous.records.get(keyOf(record.node)) : record
+        if (host?.kind === 'node') inherited.set(key, { record, expiresAt, isFailed: false, node: host.node })
+      }
+      if (previous.isFailed) for (const [key, old] of inherited) inherited.set(key, { ...old, isFailed: true })
     }
     const records = new Map<string, CatalogRecord>()
     let restart: RestartPolicy = { graceMs: 0, isAnnounced: false }
@@ -131,13 +174,20 @@ export class Listing {
       if (record?.kind === 'restart') restart = record
       else if (record !== null) records.set(entry.key, record)
     }
+    if (restart.graceMs === 0) inherited.clear()
     return { instance, version, records, inherited, restart, isFailed: false, expiresAt: undefined }
   }
 
   #deadline(name: string, { restart: { graceMs } }: Owner): number {
     const { host } = this.#context
-    host.schedule(graceMs + 1, () => this.invalidate(name))
-    return host.now() + graceMs
+    const deadline = host.now() + graceMs
+    const expire = (): void => {
+      // Timers count a pause of the process, and `now()` does not.
+      if (host.now() < deadline) return void host.schedule(Math.ceil(deadline - host.now()), expire)
+      this.table.batch(() => this.#list(name, this.#update(name)))
+    }
+    host.schedule(graceMs, expire)
+    return deadline
   }
 
   #decode(member: string, entry: Entry): CatalogRecord | null {
@@ -169,16 +219,21 @@ export class Listing {
 
   #claimsOf(member: string, { records, inherited, isFailed }: Owner): Map<string, Claim> {
     for (const [key, { expiresAt }] of inherited) if (expiresAt <= this.#context.host.now()) inherited.delete(key)
-    const all = [...records.values(), ...[...inherited.values()].map(({ record }) => record)]
-    const claims = new Map<string, Claim & { services: Service[] }>()
-    for (const record of all) {
-      if (record.kind !== 'node') continue
-      const { node } = record
-      const rank = node.name === member ? RANKS.member : isFailed ? RANKS.failedExternal : RANKS.external
-      const checks = withSerfHealth(node.checks, isFailed)
-      claims.set(node.name, { node: { ...node, checks }, services: [], rank })
+    const claims = new Map<string, Claim>()
+    const addNode = (node: NodeDescription, hasFailed: boolean): void => {
+      const rank = node.name === member ? RANKS.member : hasFailed ? RANKS.failedExternal : RANKS.external
+      const checks = withSerfHealth(node.checks, hasFailed)
+      claims.set(node.name, { node: { ...node, checks }, services: new Map(), rank })
     }
-    for (const record of all) if (record.kind === 'service') claims.get(record.node)?.services.push(record.service)
+    for (const record of records.values()) if (record.kind === 'node') addNode(record.node, isFailed)
+    for (const old of inherited.values()) if (old.record.kind === 'node') addNode(old.node, isFailed || old.isFailed)
+    for (const record of records.values())
+      if (record.kind === 'service') claims.get(record.node)?.services.set(record.service.id, record.service)
+    for (const old of inherited.values()) {
+      const claim = claims.get(old.node.name)
+      if (old.record.kind === 'service')
+        claim?.services.set(old.record.service.id, asBefore(old.record.service, old, claim.node))
+    }
     return claims
   }
 
@@ -186,14 +241,17 @@ export class Listing {
     const claims = this.#claims.get(name) ?? new Map<string, Claim>()
     if (claim === undefined) claims.delete(owner)
     else claims.set(owner, claim)
-    const [, best] = [...claims].sort(([a, x], [b, y]) => x.rank - y.rank || (a < b ? -1 : 1))[0] ?? []
+    this.#claims.set(name, claims)
+    const best = this.#bestClaim(name)
     if (best === undefined) {
       this.#claims.delete(name)
       this.table.delete(name)
-    } else {
-      this.#claims.set(name, claims)
-      this.table.set(best.node, best.services)
-    }
+    } else this.table.set(best.node, best.services.values())
+  }
+
+  #bestClaim(name: string): Claim | undefined {
+    const claims = [...(this.#claims.get(name) ?? [])]
+    return claims.sort(([a, x], [b, y]) => x.rank - y.rank || (a < b ? -1 : 1))[0]?.[1]
   }
 }
 
@@ -202,8 +260,10 @@ export function withSerfHealth(checks: readonly HealthCheck[], isFailed: boolean
   return Object.freeze([isFailed ? FAILED : ALIVE, ...checks.filter(({ id }) => id !== ALIVE.id)])
 }
 
-function asCritical(record: CatalogRecord): CatalogRecord {
-  if (record.kind !== 'service') return record
-  const others = record.service.checks.filter(({ id }) => id !== NOT_REGISTERED.id)
-  return { ...record, service: { ...record.service, checks: Object.freeze([...others, NOT_REGISTERED]) } }
+/** An inherited instance neither moves to its node's new address, nor recovers with its node. */
+function asBefore(service: Service, { node, isFailed }: Inherited, current: NodeDescription): Service {
+  const address = service.address || (node.address === current.address ? '' : node.address)
+  if (!isFailed && worstStatus(node.checks) !== 'critical') return { ...service, address }
+  const others = service.checks.filter(({ id }) => id !== NOT_REGISTERED.id)
+  return { ...service, address, checks: Object.freeze([...others, NOT_REGISTERED]) }
 }

@@ -8,12 +8,14 @@ interface NodeRow {
   readonly description: NodeDescription
   readonly node: CatalogNode
   /** By service id. */
-  readonly services: ReadonlyMap<string, { readonly service: Service; readonly instance: ServiceInstance }>
-  sorted?: readonly ServiceInstance[]
+  readonly services: Map<string, { readonly service: Service; readonly instance: ServiceInstance }>
+  sorted?: readonly ServiceInstance[] | undefined
 }
 
 interface ServiceRow {
   readonly instances: Set<ServiceInstance>
+  /** The number of instances with each spelling of the name and list of tags. The key is `[name, ...tags]` as JSON. */
+  readonly variants: Map<string, number>
   sorted?: readonly ServiceInstance[] | undefined
   /** The spellings of the service's name, each with its tags. */
   tags: readonly (readonly [string, readonly string[]])[]
@@ -112,7 +114,7 @@ export class CatalogTable implements CatalogView {
   }
 
   /** Adds a node with all of its services, or replaces it. */
-  set(description: NodeDescription, services: readonly Service[]): void {
+  set(description: NodeDescription, services: Iterable<Service>): void {
     this.batch(() => {
       const old = this.#nodes.get(description.name)
       const node = old !== undefined && isEqual(old.description, description) ? old.node : this.#toNode(description)
@@ -127,6 +129,20 @@ export class CatalogTable implements CatalogView {
         })
       }
       this.#replace(description.name, { description, node, services: rows })
+    })
+  }
+
+  /** Adds, replaces or removes one service of a listed node, at a cost that does not depend on its other services. */
+  setService(name: string, id: string, service: Service | undefined): void {
+    this.batch(() => {
+      const row = this.#nodes.get(name)
+      const known = row?.services.get(id)
+      if (row === undefined || isEqual(known?.service, service)) return
+      if (service === undefined) row.services.delete(id)
+      else row.services.set(id, { service, instance: this.#toInstance(service, row.node, known?.instance, false) })
+      row.sorted = undefined
+      this.#replaceInstance(known?.instance, row.services.get(id)?.instance)
+      this.#batch?.changed.add(`node:${name}`)
     })
   }
 
@@ -174,9 +190,7 @@ export class CatalogTable implements CatalogView {
       const [before, after] = [old?.services.get(id)?.instance, row?.services.get(id)?.instance]
       if (before === after) continue
       isChanged = true
-      if (before !== undefined) this.#instancesToChange(before.name, changed).delete(before)
-      if (after !== undefined) this.#instancesToChange(after.name, changed).add(after)
-      if (!isEqual(describeChecks(before), describeChecks(after))) changed.add('checks')
+      this.#replaceInstance(before, after)
     }
     if (!isChanged) return
     changed.add(`node:${name}`)
@@ -184,9 +198,21 @@ export class CatalogTable implements CatalogView {
     else this.#nodes.set(name, row)
   }
 
-  #instancesToChange(service: string, changed: Set<CatalogResource>): Set<ServiceInstance> {
-    const key = service.toLowerCase()
-    const row = this.#services.get(key) ?? { instances: new Set(), tags: NONE }
+  #replaceInstance(before: ServiceInstance | undefined, after: ServiceInstance | undefined): void {
+    const changed = this.#batch?.changed as Set<CatalogResource>
+    if (before !== undefined) this.#count(before, -1, changed).delete(before)
+    if (after !== undefined) this.#count(after, 1, changed).add(after)
+    if (!isEqual(describeChecks(before), describeChecks(after))) changed.add('checks')
+  }
+
+  /** Accounts for an instance that is added or removed, and returns the set of its service's instances. */
+  #count({ name, tags }: Service, change: 1 | -1, changed: Set<CatalogResource>): Set<ServiceInstance> {
+    const key = name.toLowerCase()
+    const row = this.#services.get(key) ?? { instances: new Set(), variants: new Map<string, number>(), tags: NONE }
+    const variant = JSON.stringify([name, ...tags])
+    const count = (row.variants.get(variant) ?? 0) + change
+    if (count === 0) row.variants.delete(variant)
+    else row.variants.set(variant, count)
     this.#services.set(key, row)
     row.sorted = undefined
     changed.add(`service:${key}`)
@@ -213,7 +239,8 @@ export class CatalogTable implements CatalogView {
     const row = this.#services.get(key) as ServiceRow
     if (row.instances.size === 0) this.#services.delete(key)
     const unions = new Map<string, Set<string>>()
-    for (const { name, tags } of row.instances) {
+    for (const variant of row.variants.keys()) {
+      const [name, ...tags] = JSON.parse(variant) as [string, ...string[]]
       const union = unions.get(name) ?? new Set()
       unions.set(name, union)
       for (const tag of tags) union.add(tag)

@@ -12,6 +12,7 @@ import {
   type CatalogMessage,
   CHUNK_BYTES,
   type Delta,
+  MAX_ENTRY_BYTES,
   MAX_OWNERS,
   MAX_STATE_BYTES,
 } from './protocol.ts'
@@ -22,6 +23,12 @@ const PUSH_INTERVAL_MS = 50
 const ANTI_ENTROPY_MS = 1000
 /** How long a pull has before the same owner is requested again. */
 const PULL_TIMEOUT_MS = 250
+/** How long a new node tries to get every state, before it settles for those that a ready member has. */
+const FULL_SYNC_MS = 2000
+/** An owner may exceed its limit by half, and a replica in the middle of a transfer has old and new entries at once. */
+const MAX_REPLICA_BYTES = 4 * MAX_STATE_BYTES
+/** An upper bound for a key and the overhead of its entry. */
+const MAX_KEY_BYTES = 1024
 /** The limits for the states of owners that the member list does not have yet. */
 const MAX_UNKNOWN_OWNERS = 256
 const UNKNOWN_OWNER_TTL_MS = 30_000
@@ -66,7 +73,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   #pushedAt = Number.NEGATIVE_INFINITY
   #catchUpAttempts: number | undefined
   #isStarted = false
-  #hasJoined = false
+  #joinedAt = Number.POSITIVE_INFINITY
   #isReady = false
 
   constructor(env: Env<CatalogMessage, CatalogEvent>, peers: CatalogPeers, instance: number) {
@@ -75,7 +82,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     this.own = new OwnerState(instance)
   }
 
-  /** Whether this node has had the state of every live member, or everything that a ready member had of them. */
+  /** Whether this node has had the state of every live member, or, failing that, what a ready member had of them. */
   get isReady(): boolean {
     return this.#isReady
   }
@@ -103,7 +110,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
 
   /** Call when the node has the whole member list. */
   onJoined(): void {
-    this.#hasJoined = true
+    this.#joinedAt = this.#env.now()
     this.#checkReady()
     if (!this.#isReady) this.#catchUp(0)
   }
@@ -223,9 +230,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
 
   #apply(replica: Replica, delta: Delta): boolean {
     const { state, member } = replica
-    // During a transfer, a replica has old and new entries at once.
-    const maxBytes = member === undefined ? CHUNK_BYTES : 2 * MAX_STATE_BYTES
-    if (delta.since > 0 && state.bytes > maxBytes) {
+    const isOverLimit = state.bytes + deltaBytes(delta) > (member === undefined ? CHUNK_BYTES : MAX_REPLICA_BYTES)
+    if (isOverLimit || delta.entries.some((entry) => entryBytes(entry) > MAX_KEY_BYTES + MAX_ENTRY_BYTES)) {
       this.#env.emit({ type: 'state-too-large' })
       return false
     }
@@ -296,7 +302,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     const isDirect = attempt % 2 === 0 && this.#random(this.#peers.liveCount) < DIRECT_PULLS * (attempt + 1)
     const peer = isDirect ? replicas[this.#random(replicas.length)]?.member?.peer : this.#peers.randomLive()
     const namesAll = replicas.length === this.#incomplete.size && replicas.length <= MAX_OWNERS
-    if (peer !== undefined) this.#pull(peer, replicas, this.#hasJoined && !this.#isReady && namesAll)
+    const isOverdue = !this.#isReady && this.#env.now() >= this.#joinedAt + FULL_SYNC_MS
+    if (peer !== undefined) this.#pull(peer, replicas, isOverdue && namesAll)
   }
 
   #notBeingPulled(replicas: readonly Replica[]): Replica[] {
@@ -320,7 +327,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     const deltas: Delta[] = []
     const remaining: number[] = []
     let free = CHUNK_BYTES
-    for (const cursor of pull.cursors) {
+    for (const cursor of new Map(pull.cursors.map((each) => [each.owner, each])).values()) {
       const state = cursor.owner === this.own.owner ? this.own : this.#replicas.get(cursor.owner)?.state
       if (state === undefined || state.version <= cursor.version) continue
       const delta = free > 0 ? state.deltaFor(cursor, free) : undefined
@@ -343,6 +350,10 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     const remaining = response.remaining.flatMap((owner) => this.#replicas.get(owner) ?? [])
     if (hasAdvanced) this.#pull(from, remaining, response.isFirstSync) // a duplicate response starts no second transfer
     if (response.isFirstSync && remaining.length === 0 && this.#hasJoined) this.#becomeReady()
+  }
+
+  get #hasJoined(): boolean {
+    return Number.isFinite(this.#joinedAt)
   }
 
   #checkReady(): void {

@@ -44,7 +44,7 @@ export const CATALOG_TAGS = { push: 0, checksums: 1, pull: 2, response: 3 } as c
 export type CatalogMessage =
   | { readonly tag: typeof CATALOG_TAGS.push; readonly deltas: readonly Delta[] }
   | { readonly tag: typeof CATALOG_TAGS.checksums; readonly sums: readonly number[]; readonly isReply: boolean }
-  /** `isFirstSync` is set by a node that has joined, is not ready, and names every owner that it lacks. */
+  /** `isFirstSync` is set by a node that is not ready long after it joined, and names every owner that it lacks. */
   | { readonly tag: typeof CATALOG_TAGS.pull; readonly cursors: readonly Cursor[]; readonly isFirstSync: boolean }
   | {
       readonly tag: typeof CATALOG_TAGS.response
@@ -59,7 +59,7 @@ export type CatalogMessage =
 export type CatalogEvent =
   /** This node has a newer, complete state of a live member. */
   | { readonly type: 'state-changed'; readonly member: string }
-  /** A member's state exceeds the size limit, and was discarded. */
+  /** A delta exceeded a size limit, and was dropped. */
   | { readonly type: 'state-too-large' }
   | { readonly type: 'ready' }
 
