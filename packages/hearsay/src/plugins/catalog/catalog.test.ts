@@ -382,7 +382,7 @@ it('lists single changes exactly as a node that reads the whole table does', asy
       for (let id = 0; id < 600; id++) owner.register(service(id))
       for (let id = 0; id < 600; id++) owner.deregister(`i${id}`) // discards tombstones
     } else if (int(3) === 0) owner.registerNode({ name: 'rds', address: 'db', services: [service(int(3))] })
-    else if (int(3) === 0) owner.deregister(`i${int(20)}`)
+    else if (int(4) === 0) owner.deregister(`i${int(20)}`)
     else owner.register(service(int(20)))
     await net.advance(int(100))
   }
