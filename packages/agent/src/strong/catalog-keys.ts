@@ -1,5 +1,8 @@
 import type { StrongOperation } from 'hearsay/plugins'
 
+/** How long a request waits for the strong store to confirm a write, or for the local copy to catch up. */
+export const CONFIRM_TIMEOUT_MS = 5000
+
 /** The keys of the catalog in the strong store. */
 export const KEYS = {
   /** Everything that a consistent read sees. */

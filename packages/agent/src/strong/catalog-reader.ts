@@ -1,10 +1,9 @@
 import { HearsayError, type NodeWarning } from 'hearsay'
-import { CatalogTable, decodeRecord, toNode, toService, Waiters, withSerfHealth } from 'hearsay/internal'
+import { CatalogTable, decodeRecord, NODE_CLOCK, toNode, toService, Waiters, withSerfHealth } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
 import type { CatalogView, NodeDescription, Service, StrongChange, StrongStore } from 'hearsay/plugins'
 import { toExternalNode } from '../services/external-nodes.ts'
-import { KEYS, textOf } from './catalog-keys.ts'
-import { CONFIRM_TIMEOUT_MS, TIMERS } from './deadline.ts'
+import { CONFIRM_TIMEOUT_MS, KEYS, textOf } from './catalog-keys.ts'
 import { decodeParts } from './external-writer.ts'
 
 const RETRY_MS = 200
@@ -22,7 +21,7 @@ export class CatalogReader {
   readonly #store: StrongStore
   readonly #warn: (warning: NodeWarning) => void
   readonly #table: CatalogTable
-  readonly #waiters = new Waiters(TIMERS)
+  readonly #waiters = new Waiters(NODE_CLOCK)
   readonly #stop = new AbortController()
   /** By node name, and then by owner. */
   readonly #claims = new Map<string, Map<string, Claim>>()
@@ -74,7 +73,7 @@ export class CatalogReader {
         this.#problem = error
         this.#revision = 0 // the store may have been replaced by one with lower revisions
       }
-      await this.#waiters.wait(() => false, { timeoutMs: RETRY_MS }).catch(() => {})
+      await this.#waiters.sleep(RETRY_MS).catch(() => {})
     }
   }
 

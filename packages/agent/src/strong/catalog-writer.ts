@@ -1,10 +1,9 @@
 import { HearsayError, type NodeWarning } from 'hearsay'
-import { decodeRecord, ownEntries, Waiters } from 'hearsay/internal'
+import { decodeRecord, NODE_CLOCK, ownEntries, Waiters } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
 import type { StrongOperation, StrongStore } from 'hearsay/plugins'
 import type { AgentNode } from '../options.ts'
-import { entriesOf, KEYS, put, removal, textOf } from './catalog-keys.ts'
-import { CONFIRM_TIMEOUT_MS, TIMERS } from './deadline.ts'
+import { CONFIRM_TIMEOUT_MS, entriesOf, KEYS, put, removal, textOf } from './catalog-keys.ts'
 
 const PRESENCE_TTL_MS = 10_000
 /** With entries of at most 64 KiB, a transaction stays within the store's limits. */
@@ -26,7 +25,7 @@ export class CatalogWriter {
   readonly #store: StrongStore
   readonly #warn: (warning: NodeWarning) => void
   readonly #presence: string
-  readonly #waiters = new Waiters(TIMERS)
+  readonly #waiters = new Waiters(NODE_CLOCK)
   readonly #stop = new AbortController()
   #stored: Stored | undefined
   #lease: string | undefined
@@ -58,7 +57,7 @@ export class CatalogWriter {
         this.#problem = error
         const message = `cannot copy this agent’s services to the strong store: ${errorMessage(error)}`
         this.#warn({ code: 'ERR_STRONG_STORE', message })
-        await this.#waiters.wait(() => false, { timeoutMs: RETRY_MS }).catch(() => {})
+        await this.#waiters.sleep(RETRY_MS).catch(() => {})
       }
     }
     unsubscribe()

@@ -6,10 +6,9 @@ import type { ConsulApi } from '../consul/consul-api.ts'
 import { isConsistentRead } from '../consul/query.ts'
 import type { AgentNode } from '../options.ts'
 import type { ServiceFeature } from '../services/service-feature.ts'
-import { KEYS, put, removal, textOf } from './catalog-keys.ts'
+import { CONFIRM_TIMEOUT_MS, KEYS, put, removal, textOf } from './catalog-keys.ts'
 import { CatalogReader } from './catalog-reader.ts'
 import { CatalogWriter } from './catalog-writer.ts'
-import { CONFIRM_TIMEOUT_MS } from './deadline.ts'
 import { writeExternalNode } from './external-writer.ts'
 
 const TICK_MS = 2500

@@ -5,6 +5,7 @@ import { checkOptionTypes } from '../../node/option-types.ts'
 import type { StrongStore } from '../../plugins/strong-store/api.ts'
 import { StrongClient } from '../../plugins/strong-store/client.ts'
 import { checkRange } from '../../plugins/strong-store/validate.ts'
+import { NODE_CLOCK } from '../node-clock.ts'
 import { EtcdBackend } from './backend.ts'
 import { Gateway } from './gateway.ts'
 
@@ -19,14 +20,6 @@ export interface EtcdOptions {
   readonly password?: string | undefined
   /** The paths of PEM files for `https` endpoints. Default: the system's authorities, and no client certificate. */
   readonly tls?: { readonly [Part in 'ca' | 'cert' | 'key']?: string | undefined } | undefined
-}
-
-const CLOCK = {
-  elapsed: (): number => performance.now(),
-  schedule(delayMs: number, action: () => void): () => void {
-    const timer = setTimeout(action, delayMs)
-    return () => clearTimeout(timer)
-  },
 }
 
 /**
@@ -56,7 +49,7 @@ export function etcdStore(options: EtcdOptions): StrongStore {
   const secureContext = tls === undefined ? undefined : readTls(tls)
   const credentials = user === undefined ? undefined : { name: user, password: password ?? '' }
   const members = urls.map((url) => new Gateway(url, secureContext, credentials))
-  return new StrongClient(new EtcdBackend(members, prefix), CLOCK)
+  return new StrongClient(new EtcdBackend(members, prefix), NODE_CLOCK)
 }
 
 /** The error does not quote the endpoint, which may contain a password. */

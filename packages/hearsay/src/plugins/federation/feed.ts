@@ -1,7 +1,7 @@
 import { sameBytes } from '../../base/bytes.ts'
 import type { Host } from '../../host/host.ts'
 import type { CatalogNode, CatalogView, ServiceInstance } from '../catalog/api.ts'
-import { Waiters } from './waiters.ts'
+import { Waiters } from '../shared/waiters.ts'
 import { type Chunk, type Cursor, ENTRY, type Entry, MAX_CHUNK_ENTRIES, type Scope } from './wire.ts'
 
 /** A chunk ends with the entry that takes it beyond this size. */

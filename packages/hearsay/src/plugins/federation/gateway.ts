@@ -181,7 +181,7 @@ export class Gateway {
         if (mirror === undefined) this.#guard.check(history)
         else if (!mirror.isUsable) {
           if (mirror.hasFailed || remaining(SYNC_WAIT_MS) <= 0) throw noCopy(mirror)
-          await mirror.polled.wait(remaining(SYNC_WAIT_MS), signal)
+          await mirror.polled.next({ timeoutMs: remaining(SYNC_WAIT_MS), signal })
           continue
         }
         const feed = this.#feed(scope, mirror?.table ?? this.#catalog.view)
@@ -192,7 +192,7 @@ export class Gateway {
         const leftMs = remaining(Math.min(waitMs, MAX_WAIT_MS))
         if (chunk.isReset || chunk.entries.length > 0 || leftMs <= 0)
           return PULLED.encode({ ...chunk, ageMs, heldMs: -remaining(0), hasPeers: this.#guard.hasPeers })
-        await feed.changed.wait(leftMs, signal)
+        await feed.changed.next({ timeoutMs: leftMs, signal })
       }
     })
   }

@@ -4,7 +4,7 @@ import type { Service } from '../catalog/api.ts'
 import { CatalogTable } from '../catalog/table.ts'
 import type { DatacenterState } from './api.ts'
 import type { GatewayPool } from './gateway-pool.ts'
-import { Waiters } from './waiters.ts'
+import { Waiters } from '../shared/waiters.ts'
 import { type Cursor, ENTRY, type Entry, type History, METHODS, PULL, PULLED, type Scope } from './wire.ts'
 
 /** How long a poll may take beyond its wait. The pool notices a frozen gateway sooner; this bounds a slow one. */
@@ -124,7 +124,8 @@ export class Mirror {
       }
       this.polled.notify()
       onChange?.(this.#scope)
-      if (this.error !== undefined) await new Waiters(host).wait(retryMs / 2 + (host.random() % (retryMs / 2)), signal)
+      if (this.error !== undefined)
+        await this.polled.next({ timeoutMs: retryMs / 2 + (host.random() % (retryMs / 2)), signal })
     }
   }
 

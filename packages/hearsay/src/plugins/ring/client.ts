@@ -5,7 +5,7 @@ import { shardOf } from '../../protocols/sharding/placement.ts'
 import type { RingRequestOptions } from './api.ts'
 import type { RingContext } from './context.ts'
 import { checkCount } from './options.ts'
-import type { Waiters } from './waiters.ts'
+import type { Waiters } from '../shared/waiters.ts'
 import { checkKey, decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
 
 /** The default timeout of every wait, as for `node.request()`. */

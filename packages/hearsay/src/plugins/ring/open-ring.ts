@@ -18,7 +18,7 @@ import { HandoffSender } from './handoff-sender.ts'
 import { Holds } from './holds.ts'
 import { checkCount, checkWeight } from './options.ts'
 import { RingServer } from './server.ts'
-import { Waiters, type WaitOptions } from './waiters.ts'
+import { Waiters, type WaitOptions } from '../shared/waiters.ts'
 import { checkKey, METHODS, writerFor } from './wire.ts'
 
 /** How long a leaving member waits for its peers to learn that they must send their requests elsewhere. */

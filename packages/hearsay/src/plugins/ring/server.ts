@@ -7,7 +7,7 @@ import type { RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
 import { isThenable } from './handoff.ts'
 import type { Hold, Holds } from './holds.ts'
-import { Waiters, type WaitOptions } from './waiters.ts'
+import { Waiters, type WaitOptions } from '../shared/waiters.ts'
 import { decode, encode, REPLIES } from './wire.ts'
 
 /** The context of a ring's handler. Its signal also fires if the key is evicted, and is created only if it is read. */

@@ -2,7 +2,7 @@ import { errorMessage, HearsayError } from '../../base/errors.ts'
 import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
 import type { Member } from '../../node/api.ts'
 import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
-import { Waiters } from '../ring/waiters.ts'
+import { Waiters } from '../shared/waiters.ts'
 import type { RequestOptions } from '../rpc/api.ts'
 import type { Context } from '../shared/context.ts'
 import type { StrongEntry, StrongLease, StrongStore } from '../strong-store/api.ts'
@@ -126,7 +126,7 @@ export class LeaseElection implements Election {
       } catch (error) {
         if ((error as HearsayError).code !== 'ERR_COMPACTED') this.#warn('cannot read its owner', error)
       }
-      await this.#waiters.wait(() => false, { timeoutMs: RETRY_MS })
+      await this.#waiters.sleep(RETRY_MS)
     }
   }
 
@@ -148,7 +148,7 @@ export class LeaseElection implements Election {
       cancelTimer()
       cancelTimer = host.schedule(remainingMs(VALID_FOR), lose)
       try {
-        await this.#waiters.wait(() => false, { timeoutMs: Math.max(100, remainingMs(RENEW_AFTER)), signal })
+        await this.#waiters.sleep(Math.max(100, remainingMs(RENEW_AFTER)), signal)
         const startedAt = host.elapsed()
         const timeoutMs = Math.max(1, remainingMs(VALID_FOR) / 2)
         if (await this.#store.renewLease(id, { signal, timeoutMs })) renewedAt = startedAt

@@ -2,7 +2,7 @@ import { EventEmitter } from 'events'
 import { errorMessage, HearsayError } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
 import { safely } from '../../node/safely.ts'
-import { Waiters } from '../ring/waiters.ts'
+import { Waiters } from '../shared/waiters.ts'
 import type { RequestOptions } from '../rpc/api.ts'
 import type { Context } from '../shared/context.ts'
 import type { Singleton, SingletonEvents, SingletonTask } from './api.ts'
@@ -82,7 +82,7 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
       await this.#waiters.wait(() => this.#election.isCandidate)
       const term = await this.#election.claim().catch(() => undefined)
       if (term === undefined) {
-        await this.#waiters.wait(() => false, { timeoutMs: 10 })
+        await this.#waiters.sleep(10)
         continue
       }
       const startedAt = host.now()
@@ -91,7 +91,7 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
       if (failure === undefined) continue
       const message = `the task of singleton "${this.name}" failed, and restarts in ${backoffMs} ms: ${errorMessage(failure.cause)}`
       warn({ code: 'ERR_SINGLETON_FAILED', message, peer: `singleton ${this.name}`, cause: failure.cause })
-      await this.#waiters.wait(() => false, { timeoutMs: backoffMs })
+      await this.#waiters.sleep(backoffMs)
       backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)
     }
   }

@@ -1,7 +1,7 @@
 import { HearsayError } from '../../base/errors.ts'
 import type { Host } from '../../host/host.ts'
 import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
-import { Waiters } from '../ring/waiters.ts'
+import { Waiters } from '../shared/waiters.ts'
 import type {
   StrongCallOptions,
   StrongChange,
@@ -191,7 +191,7 @@ export class StrongClient implements StrongStore {
 
   /** Sleeps. It ends early when the signal aborts or the store closes. */
   async #backoff(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    await this.#backoffs.wait(() => false, { timeoutMs, signal }).catch(() => {})
+    await this.#backoffs.sleep(timeoutMs, signal).catch(() => {})
   }
 }
 

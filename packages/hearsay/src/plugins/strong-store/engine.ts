@@ -4,7 +4,7 @@ import { sha256 } from '../../base/sha256.ts'
 import { encodeUtf8 } from '../../base/utf8.ts'
 import type { Host } from '../../host/host.ts'
 import type { RecordStorage, StorageWrite } from '../../protocols/state/index.ts'
-import { Waiters } from '../ring/waiters.ts'
+import { Waiters } from '../shared/waiters.ts'
 import { decodeStructured, encodeStructured } from '../shared/structured-codec.ts'
 import type {
   StrongChange,

@@ -59,6 +59,17 @@ export class Waiters {
     })
   }
 
+  /** Resolves after a delay, which {@link notify} does not shorten. @throws {HearsayError} As {@link wait}. */
+  async sleep(timeoutMs: number, signal?: AbortSignal): Promise<void> {
+    await this.wait(() => false, { timeoutMs, signal })
+  }
+
+  /** Resolves at the next {@link notify}, after the timeout, or when the wait is aborted or closed. */
+  async next(options: WaitOptions): Promise<void> {
+    let checks = 0
+    await this.wait(() => checks++ > 0, options).catch(() => {})
+  }
+
   /** Checks all conditions, in the order in which their waits began. */
   notify(): void {
     for (const waiter of this.#waiters) waiter.check()
