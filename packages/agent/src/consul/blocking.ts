@@ -141,23 +141,3 @@ export function waitParam(request: ConsulRequest): number {
   const ms = durationParam(request, 'wait', 'Invalid wait time') ?? 0
   return ms > 0 ? Math.min(ms, MAX_WAIT_MS) : DEFAULT_WAIT_MS
 }
-
-/** Subscriptions by key, so that a change wakes only the requests that wait for it. */
-export class Watchers<Key> {
-  readonly #wakes = new Map<Key, Set<() => void>>()
-
-  /** Returns the `subscribe` function of one key. */
-  on(key: Key): Subscribe {
-    return (wake) => {
-      const wakes = this.#wakes.get(key) ?? new Set()
-      this.#wakes.set(key, wakes.add(wake))
-      return () => {
-        if (wakes.delete(wake) && wakes.size === 0) this.#wakes.delete(key)
-      }
-    }
-  }
-
-  wake(key: Key): void {
-    for (const wake of this.#wakes.get(key) ?? []) wake()
-  }
-}

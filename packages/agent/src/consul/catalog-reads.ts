@@ -1,6 +1,7 @@
+import { KeyedListeners } from 'hearsay/internal/base'
 import type { CatalogResource, CatalogView } from 'hearsay/plugins'
 import type { AgentNode } from '../options.ts'
-import { type BlockingQueries, type Subscribe, Watchers } from './blocking.ts'
+import type { BlockingQueries, Subscribe } from './blocking.ts'
 import { CatalogSelection } from './catalog-selection.ts'
 import { isConsistentRead } from './query.ts'
 import { CachedJson } from './response-body.ts'
@@ -43,7 +44,7 @@ export class CatalogReads {
   viewOf: ViewSource = (request) => this.#localView(request)
   readonly #node: AgentNode
   readonly #blocking: BlockingQueries
-  readonly #views = new WeakMap<CatalogView, { readonly id: number; readonly watchers: Watchers<Dependency> }>()
+  readonly #views = new WeakMap<CatalogView, { readonly id: number; readonly watchers: KeyedListeners<Dependency> }>()
   /** In the order of rendering. */
   readonly #cache = new Map<string, CacheEntry>()
   #cacheBytes = 0
@@ -59,7 +60,7 @@ export class CatalogReads {
     const view = await this.viewOf(request, dependency)
     const { id, watchers } = this.#stateOf(view)
     const key = cacheKey(id, path, request)
-    const subscribe: Subscribe = (wake) => watchers.on(dependency)(wake)
+    const subscribe: Subscribe = (wake) => watchers.add(dependency, wake)
     let latest: Rendered
     const index = async (): Promise<number> => {
       const viewIndex = dependency === 'all' ? view.index : view.indexOf(dependency)
@@ -83,13 +84,13 @@ export class CatalogReads {
     return catalog.ready({ timeoutMs: READY_TIMEOUT_MS, signal: request.signal }).then(() => catalog.view)
   }
 
-  #stateOf(view: CatalogView): { readonly id: number; readonly watchers: Watchers<Dependency> } {
+  #stateOf(view: CatalogView): { readonly id: number; readonly watchers: KeyedListeners<Dependency> } {
     const known = this.#views.get(view)
     if (known !== undefined) return known
-    const state = { id: this.#nextViewId++, watchers: new Watchers<Dependency>() }
+    const state = { id: this.#nextViewId++, watchers: new KeyedListeners<Dependency>() }
     this.#views.set(view, state)
     view.subscribe((changed) => {
-      for (const dependency of [...changed, 'all' as const]) state.watchers.wake(dependency)
+      for (const dependency of [...changed, 'all' as const]) state.watchers.notify(dependency)
     })
     return state
   }

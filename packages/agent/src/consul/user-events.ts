@@ -10,10 +10,10 @@ import {
   struct,
   text,
 } from 'hearsay/internal'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage, KeyedListeners } from 'hearsay/internal/base'
 import type { AgentNode } from '../options.ts'
 import { requireSomeRead } from './acl.ts'
-import { type BlockingQueries, Watchers } from './blocking.ts'
+import type { BlockingQueries } from './blocking.ts'
 import { requireRest, uint64Param } from './query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from './route.ts'
 
@@ -50,7 +50,7 @@ export class UserEvents {
   readonly #blocking: BlockingQueries
   readonly #events: (WireEvent & { readonly ltime: number })[] = []
   /** By event name; `''` stands for any name. */
-  readonly #watchers = new Watchers<string>()
+  readonly #watchers = new KeyedListeners<string>()
 
   constructor(node: AgentNode, blocking: BlockingQueries, log: Logger) {
     this.#node = node
@@ -95,7 +95,7 @@ export class UserEvents {
       catalog.view.instancesOn(name).some(({ id, tags }) => service(id) && (event.tf === '' || tags.some(tag)))
     if (event.n === REMOTE_EXEC || !node(name) || (event.sf !== '' && !hasService())) return
     if (this.#events.push({ ...event, p: event.p.slice(), ltime }) > MAX_EVENTS) this.#events.shift()
-    for (const key of ['', event.n]) this.#watchers.wake(key)
+    for (const key of ['', event.n]) this.#watchers.notify(key)
   }
 
   async #list(request: ConsulRequest): Promise<ConsulResponse> {
@@ -106,7 +106,11 @@ export class UserEvents {
       this.#events.filter(({ n }) => (name === '' || n === name) && permissions.allows('event', n, 'read'))
     const index = (): bigint => indexOfId(list().at(-1)?.ID)
     const seen = uint64Param(request, 'index')
-    await this.#blocking.wait(request, () => index() !== seen, this.#watchers.on(name))
+    await this.#blocking.wait(
+      request,
+      () => index() !== seen,
+      (wake) => this.#watchers.add(name, wake),
+    )
     return { json: list().map(eventJson), headers: { 'X-Consul-Index': String(index()) } }
   }
 }

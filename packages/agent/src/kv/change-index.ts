@@ -1,3 +1,4 @@
+import { KeyedListeners } from 'hearsay/internal/base'
 import type { StrongRange } from 'hearsay/plugins'
 
 const MAX_REMEMBERED_KEYS = 16_384
@@ -6,7 +7,7 @@ const MAX_REMEMBERED_KEYS = 16_384
 export class ChangeIndex {
   /** Oldest first. */
   readonly #changes = new Map<string, number>()
-  readonly #listeners = new Map<string, Set<() => void>>()
+  readonly #listeners = new KeyedListeners<string>()
   /** Any key that is not remembered may have changed at this index. */
   #floor = 0
   #newest = 0
@@ -41,8 +42,9 @@ export class ChangeIndex {
   wake(key: string, index: number): void {
     this.advance(index)
     if (this.#listeners.size === 0) return
-    this.#call(rangeId({ key }))
-    for (let length = 0; length <= key.length; length++) this.#call(rangeId({ prefix: key.slice(0, length) }))
+    this.#listeners.notify(rangeId({ key }))
+    for (let length = 0; length <= key.length; length++)
+      this.#listeners.notify(rangeId({ prefix: key.slice(0, length) }))
   }
 
   /** Notes that an index exists. */
@@ -58,21 +60,12 @@ export class ChangeIndex {
   }
 
   wakeAll(): void {
-    for (const id of this.#listeners.keys()) this.#call(id)
+    this.#listeners.notifyAll()
   }
 
   /** Returns a function that removes the listener. */
   subscribe(range: StrongRange, listener: () => void): () => void {
-    const id = rangeId(range)
-    const listeners = this.#listeners.get(id) ?? new Set()
-    this.#listeners.set(id, listeners.add(listener))
-    return () => {
-      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(id)
-    }
-  }
-
-  #call(id: string): void {
-    for (const listener of this.#listeners.get(id) ?? []) listener()
+    return this.#listeners.add(rangeId(range), listener)
   }
 
   /** Raising the floor makes some queries return early, so it is done rarely. */

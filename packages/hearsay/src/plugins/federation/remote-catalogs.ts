@@ -1,4 +1,5 @@
 import { HearsayError } from '../../base/errors.ts'
+import { KeyedListeners } from '../../base/keyed-listeners.ts'
 import type { Catalog } from '../catalog/api.ts'
 import type { RpcApi } from '../rpc/api.ts'
 import type { Context } from '../shared/context.ts'
@@ -23,7 +24,7 @@ export class RemoteCatalogs {
   readonly #catalog: Catalog
   readonly #mirrorContext: MirrorContext
   /** By service name in lowercase, or `''` for all replicated services. */
-  readonly #listeners = new Map<string, Set<() => void>>()
+  readonly #listeners = new KeyedListeners<string>()
   #known: readonly (Datacenter & { readonly listedAt: number })[] = []
   #attemptedAt = -Infinity
   #isListing = false
@@ -35,7 +36,7 @@ export class RemoteCatalogs {
     this.#catalog = catalog
     this.mirrors = new ScopeCache(host)
     this.pool = new GatewayPool(host, { ...rpc, name: node.name }, (datacenter) => this.#gateways(datacenter))
-    this.#mirrorContext = { host, timing, pool: this.pool, onChange: ({ service }) => this.#notify(service) }
+    this.#mirrorContext = { host, timing, pool: this.pool, onChange: ({ service }) => this.#listeners.notify(service) }
   }
 
   /** Returns the copy of a scope, which is kept up to date for a while. @throws {HearsayError} `ERR_BUSY` */
@@ -46,12 +47,8 @@ export class RemoteCatalogs {
 
   /** Calls a listener when a service may have changed anywhere, and every second. Returns a function that removes it. */
   subscribe(service: string, listener: () => void): () => void {
-    const listeners = this.#listeners.get(service) ?? new Set()
-    this.#listeners.set(service, listeners.add(listener))
     this.#startTicks()
-    return () => {
-      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(service)
-    }
+    return this.#listeners.add(service, listener)
   }
 
   /** Asks a gateway for the datacenters. */
@@ -76,7 +73,7 @@ export class RemoteCatalogs {
   }
 
   close(): void {
-    this.#notifyAll()
+    this.#listeners.notifyAll()
     this.#stopTicks?.()
     this.mirrors.close()
   }
@@ -96,7 +93,7 @@ export class RemoteCatalogs {
     }
     this.#isListing = false
     this.#attemptedAt = host.now()
-    this.#notifyAll()
+    this.#listeners.notifyAll()
   }
 
   #gateways(datacenter: string): string[] {
@@ -112,11 +109,11 @@ export class RemoteCatalogs {
     const { host, node } = this.#context
     if (this.#stopTicks !== undefined || node.isClosed) return
     const unsubscribe = this.#catalog.view.subscribe((resources) => {
-      for (const resource of resources) if (resource.startsWith('service:')) this.#notify(resource.slice(8))
+      for (const resource of resources) if (resource.startsWith('service:')) this.#listeners.notify(resource.slice(8))
     })
     const tick = (): void => {
       cancel = host.schedule(TICK_MS, tick)
-      this.#notifyAll()
+      this.#listeners.notifyAll()
       for (const mirror of this.mirrors.sweep()) mirror.expire()
       if (this.mirrors.size === 0 && this.#listeners.size === 0) this.#stopTicks?.()
     }
@@ -126,13 +123,5 @@ export class RemoteCatalogs {
       cancel()
       unsubscribe()
     }
-  }
-
-  #notify(service: string): void {
-    for (const listener of this.#listeners.get(service) ?? []) listener()
-  }
-
-  #notifyAll(): void {
-    for (const service of this.#listeners.keys()) this.#notify(service)
   }
 }
