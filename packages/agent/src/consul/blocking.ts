@@ -1,3 +1,4 @@
+import { TurnQueue } from '../turn-queue.ts'
 import { durationParam, isConsistentRead, uint64Param } from './query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse } from './route.ts'
 
@@ -22,14 +23,12 @@ const DEFAULT_WAIT_MS = 300_000
 const MAX_WAIT_MS = 600_000
 /** Changes within this time of each other are reported in one response. */
 const COALESCE_MS = 20
-/** Waking a few requests in each turn of the event loop lets the agent answer probes in between. */
 const WAKES_PER_TURN = 32
 
 /** Consul's blocking queries: requests that wait for a resource to change. */
 export class BlockingQueries {
   readonly #contact: () => Contact
-  readonly #woken = new Set<() => void>()
-  #isWaking = false
+  readonly #woken = new TurnQueue(WAKES_PER_TURN, COALESCE_MS)
   #waiters = 0
 
   constructor(contact: () => Contact) {
@@ -94,7 +93,7 @@ export class BlockingQueries {
       state.isDirty = true
       resume()
     }
-    const unsubscribe = subscribe(() => this.#schedule(recheck))
+    const unsubscribe = subscribe(() => this.#woken.add(recheck))
     const deadline = setTimeout(end, Math.ceil(waitMs + (Math.random() * waitMs) / 16))
     signal.addEventListener('abort', end)
     try {
@@ -108,23 +107,6 @@ export class BlockingQueries {
       signal.removeEventListener('abort', end)
       unsubscribe()
     }
-  }
-
-  #schedule(recheck: () => void): void {
-    this.#woken.add(recheck)
-    if (this.#isWaking) return
-    this.#isWaking = true
-    setTimeout(() => this.#wakeSome(), COALESCE_MS)
-  }
-
-  #wakeSome(): void {
-    let count = 0
-    for (const recheck of this.#woken) {
-      if (count++ === WAKES_PER_TURN) return void setImmediate(() => this.#wakeSome())
-      this.#woken.delete(recheck)
-      recheck()
-    }
-    this.#isWaking = false
   }
 
   async #park(executor: (resolve: () => void) => void): Promise<void> {

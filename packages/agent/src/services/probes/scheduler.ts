@@ -1,10 +1,10 @@
 import { formatGoDuration } from '../../consul/go-duration.ts'
+import { TurnQueue } from '../../turn-queue.ts'
 import { setDeadline } from '../deadline.ts'
 import type { Check } from '../definitions.ts'
 import { type CheckResult, failure, type Probe } from './probe.ts'
 
 const MIN_INTERVAL_MS = 100
-/** How many probes start before the event loop turns to the node's packets and timers. */
 const STARTS_PER_TURN = 8
 
 /** Each probe's modules are loaded on first use. */
@@ -20,10 +20,9 @@ const PROBES: Partial<Record<Check['type'], () => Promise<Probe>>> = {
  * the CPU cannot keep up, the intervals stretch.
  */
 export class ProbeScheduler {
-  readonly #due = new Set<() => void>()
+  readonly #due = new TurnQueue(STARTS_PER_TURN)
   readonly #running = new Set<Promise<unknown>>()
   readonly #loaded = new Map<string, Promise<Probe>>()
-  #isTurnPending = false
 
   /** Starts a check at a random time within `staggerMs`. @returns A function that stops it. */
   start(check: Check, staggerMs: number, onResult: (result: CheckResult) => void): () => void {
@@ -32,7 +31,7 @@ export class ProbeScheduler {
     let isStopped = false
     const finish = (result: CheckResult): void => {
       if (isStopped) return
-      cancel = setDeadline(intervalMs, () => this.#enqueue(run))
+      cancel = setDeadline(intervalMs, () => this.#due.add(run))
       onResult(result)
     }
     const run = (): void => {
@@ -42,7 +41,7 @@ export class ProbeScheduler {
         .finally(() => this.#running.delete(running))
       this.#running.add(running)
     }
-    let cancel = setDeadline(Math.random() * Math.min(intervalMs, staggerMs), () => this.#enqueue(run))
+    let cancel = setDeadline(Math.random() * Math.min(intervalMs, staggerMs), () => this.#due.add(run))
     return () => {
       isStopped = true
       cancel()
@@ -69,21 +68,5 @@ export class ProbeScheduler {
     } finally {
       cancel()
     }
-  }
-
-  #enqueue(run: () => void): void {
-    this.#due.add(run)
-    if (!this.#isTurnPending) setImmediate(() => this.#turn())
-    this.#isTurnPending = true
-  }
-
-  #turn(): void {
-    let starts = 0
-    for (const run of this.#due) {
-      if (++starts > STARTS_PER_TURN) return void setImmediate(() => this.#turn())
-      this.#due.delete(run)
-      run()
-    }
-    this.#isTurnPending = false
   }
 }

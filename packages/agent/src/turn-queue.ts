@@ -1,0 +1,36 @@
+/** Runs a few tasks in each turn of the event loop, so that the node can answer probes during a burst. */
+export class TurnQueue {
+  readonly #tasksPerTurn: number
+  readonly #delayMs: number | undefined
+  readonly #tasks = new Set<() => void>()
+  #isScheduled = false
+
+  /** @param delayMs - How long an idle queue collects tasks before it runs the first. Default: until the next turn. */
+  constructor(tasksPerTurn: number, delayMs?: number) {
+    this.#tasksPerTurn = tasksPerTurn
+    this.#delayMs = delayMs
+  }
+
+  /** A task that is already queued keeps its position, and runs once. */
+  add(task: () => void): void {
+    this.#tasks.add(task)
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    if (this.#delayMs === undefined) setImmediate(() => this.#turn())
+    else setTimeout(() => this.#turn(), this.#delayMs)
+  }
+
+  delete(task: () => void): void {
+    this.#tasks.delete(task)
+  }
+
+  #turn(): void {
+    let count = 0
+    for (const task of this.#tasks) {
+      if (count++ === this.#tasksPerTurn) return void setImmediate(() => this.#turn())
+      this.#tasks.delete(task)
+      task()
+    }
+    this.#isScheduled = false
+  }
+}
