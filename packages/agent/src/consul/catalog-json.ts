@@ -1,4 +1,4 @@
-import type { CatalogNode, HealthCheck, ServiceInstance } from 'hearsay/plugins'
+import type { CatalogNode, HealthCheck, Service, ServiceInstance } from 'hearsay/plugins'
 import type { FilterShape } from './filter.ts'
 
 /** Converts a node to Consul's format. */
@@ -11,26 +11,31 @@ function nodeFields({ id, name, address, datacenter, taggedAddresses }: CatalogN
   return { ID: id, Node: name, Address: address, Datacenter: datacenter, TaggedAddresses: taggedAddresses }
 }
 
-/** Converts an instance to Consul's format, without its node and its checks. */
-export function serviceJson(instance: ServiceInstance): Readonly<Record<string, unknown>> & { readonly ID: string } {
-  const tagged = Object.entries(instance.taggedAddresses).map(
+/** A service in Consul's format. */
+export type ServiceJson = Readonly<Record<string, unknown>> & { readonly ID: string }
+
+/** Converts the fields of a service that both the catalog and `/v1/agent` report. */
+export function serviceFields(service: Omit<Service, 'checks'>): ServiceJson {
+  const tagged = Object.entries(service.taggedAddresses).map(
     ([name, { address, port }]) => [name, { Address: address, Port: port }] as const,
   )
   return {
-    ID: instance.id,
-    Service: instance.name,
-    Tags: instance.tags,
-    Address: instance.address,
+    ID: service.id,
+    Service: service.name,
+    Tags: service.tags,
+    Address: service.address,
     TaggedAddresses: tagged.length === 0 ? undefined : Object.fromEntries(tagged),
-    Meta: instance.meta,
-    Port: instance.port,
-    Weights: { Passing: instance.weights.passing, Warning: instance.weights.warning },
-    EnableTagOverride: instance.enableTagOverride,
-    Proxy: { MeshGateway: {}, Expose: {} },
-    Connect: {},
-    CreateIndex: instance.createIndex,
-    ModifyIndex: instance.modifyIndex,
+    Meta: service.meta,
+    Port: service.port,
+    Weights: { Passing: service.weights.passing, Warning: service.weights.warning },
+    EnableTagOverride: service.enableTagOverride,
   }
+}
+
+/** Converts an instance to Consul's format, without its node and its checks. */
+export function serviceJson(instance: ServiceInstance): ServiceJson {
+  const { createIndex: CreateIndex, modifyIndex: ModifyIndex } = instance
+  return { ...serviceFields(instance), Proxy: { MeshGateway: {}, Expose: {} }, Connect: {}, CreateIndex, ModifyIndex }
 }
 
 /** Converts an instance to an entry of `/v1/catalog/service`, in which the service's fields have a prefix. */
@@ -63,10 +68,20 @@ export interface CheckJson {
 
 /** Converts the checks of an instance, or else those of the node itself. */
 export function checksJson(node: CatalogNode, instance?: ServiceInstance): CheckJson[] {
-  const { checks, createIndex, modifyIndex } = instance ?? node
-  const sorted = checks.toSorted((a, b) => (a.id.toLowerCase() < b.id.toLowerCase() ? -1 : 1)) // as Consul's index
-  return sorted.map(({ id, name, status, notes, output, type }: HealthCheck) => ({
-    Node: node.name,
+  const owner = instance ?? node
+  const sorted = owner.checks.toSorted((a, b) => (a.id.toLowerCase() < b.id.toLowerCase() ? -1 : 1)) // as Consul's index
+  return sorted.map((check) => checkJson(check, node.name, instance, owner))
+}
+
+/** Converts a check of a service, or else of a node. Only the catalog has indexes. */
+export function checkJson(
+  { id, name, status, notes, output, type }: HealthCheck,
+  nodeName: string,
+  instance: Pick<Service, 'id' | 'name' | 'tags'> | undefined,
+  { createIndex = 0, modifyIndex = 0 }: Partial<Pick<CatalogNode, 'createIndex' | 'modifyIndex'>> = {},
+): CheckJson {
+  return {
+    Node: nodeName,
     CheckID: id,
     Name: name,
     Status: status,
@@ -79,7 +94,7 @@ export function checksJson(node: CatalogNode, instance?: ServiceInstance): Check
     Definition: {},
     CreateIndex: createIndex,
     ModifyIndex: modifyIndex,
-  }))
+  }
 }
 
 function prefixed<T>(fields: Readonly<Record<string, T>>): Record<string, T> {
@@ -107,12 +122,15 @@ const check = {
   ...{ ServiceID: '', ServiceName: '', ServiceTags: [''] },
 }
 
+type Kind = 'node' | 'service' | 'check' | 'catalogService' | 'healthService' | 'agentService' | 'agentCheck'
+
 /** The fields that `?filter` can select in each kind of entry. */
-export const SHAPES: Readonly<Record<'node' | 'service' | 'check' | 'catalogService' | 'healthService', FilterShape>> =
-  {
-    node,
-    service,
-    check,
-    catalogService: { ...NODE_FIELDS, NodeMeta: MAP, ServiceName: '', ...prefixed<FilterShape>(SERVICE_FIELDS) },
-    healthService: { Node: node, Service: service, Checks: [check] },
-  }
+export const SHAPES: Readonly<Record<Kind, FilterShape>> = {
+  node,
+  service,
+  check,
+  catalogService: { ...NODE_FIELDS, NodeMeta: MAP, ServiceName: '', ...prefixed<FilterShape>(SERVICE_FIELDS) },
+  healthService: { Node: node, Service: service, Checks: [check] },
+  agentService: { ...service, Datacenter: '' },
+  agentCheck: { ...check, Interval: '', Timeout: '' },
+}

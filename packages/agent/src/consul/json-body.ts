@@ -19,12 +19,15 @@ export function jsonBody({ body }: Pick<ConsulRequest, 'body'>): JsonFields {
  * missing field. Each method returns undefined for a missing field, and throws a 400 `ConsulError` for a wrong type.
  */
 export class JsonFields {
+  /** The object as it was sent. */
+  readonly value: unknown
   readonly #fields: ReadonlyMap<string, unknown>
   readonly #prefix: string
 
   /** @param path - The position of the object in the body, for error messages. */
   constructor(value: unknown, path = '') {
     if (value !== null && !isObject(value)) throw decodeError(`${path || 'the body'} must be a JSON object`)
+    this.value = value
     this.#fields = new Map(Object.entries(value ?? {}).map(([name, field]) => [name.toLowerCase(), field]))
     this.#prefix = path === '' ? '' : `${path}.`
   }

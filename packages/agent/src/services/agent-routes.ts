@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { CatalogView, HealthStatus } from 'hearsay/plugins'
 import type { BlockingQueries } from '../consul/blocking.ts'
+import { type CheckJson, checkJson, type ServiceJson, serviceFields, SHAPES } from '../consul/catalog-json.ts'
 import { applyFilter } from '../consul/filter.ts'
 import { formatGoDuration } from '../consul/go-duration.ts'
 import { jsonBody } from '../consul/json-body.ts'
@@ -15,18 +16,6 @@ import { isMaintenance, toCheck, toService } from './definitions.ts'
 const HEALTH_CODES = { passing: 200, warning: 429, critical: 503, maintenance: 503 } as const
 type Health = keyof typeof HEALTH_CODES
 
-const SERVICE_SHAPE = {
-  ...{ Kind: '', ID: '', Service: '', Tags: [''], Meta: { '*': '' }, Port: 0, Address: '', Datacenter: '' },
-  ...{
-    TaggedAddresses: { '*': { Address: '', Port: 0 } },
-    Weights: { Passing: 0, Warning: 0 },
-    EnableTagOverride: false,
-  },
-}
-const CHECK_SHAPE = {
-  ...{ Node: '', CheckID: '', Name: '', Status: '', Notes: '', Output: '', Type: '', Interval: '', Timeout: '' },
-  ...{ ServiceID: '', ServiceName: '', ServiceTags: [''] },
-}
 /** Consul's `agent/health` reports neither the type nor the definition of a check, but has their fields. */
 const NO_DEFINITION = {
   ...{ Interval: '0s', Timeout: '0s', DeregisterCriticalServiceAfter: '0s' },
@@ -86,11 +75,8 @@ export class ServiceRoutes {
 
   async #listServices(request: ConsulRequest): Promise<ConsulResponse> {
     const visible = this.#services.list().filter(({ name }) => request.permissions.allows('service', name, 'read'))
-    const items = await applyFilter(
-      request,
-      visible.map((service) => this.#serviceJson(service)),
-      SERVICE_SHAPE,
-    )
+    const json = visible.map((service) => this.#serviceJson(service))
+    const items = await applyFilter(request, json, SHAPES.agentService)
     return { json: Object.fromEntries(items.map((item) => [item.ID, item])) }
   }
 
@@ -98,11 +84,8 @@ export class ServiceRoutes {
     const visible = this.#services
       .checks()
       .filter((check) => request.permissions.allows(...this.#ownerOf(check.serviceId), 'read'))
-    const items = await applyFilter(
-      request,
-      visible.map((check) => this.#checkJson(check)),
-      CHECK_SHAPE,
-    )
+    const json = visible.map((check) => this.#checkJson(check))
+    const items = await applyFilter(request, json, SHAPES.agentCheck)
     return { json: Object.fromEntries(items.map((item) => [item.CheckID, item])) }
   }
 
@@ -150,7 +133,7 @@ export class ServiceRoutes {
   }
 
   #register(request: ConsulRequest): Promise<void> {
-    const definition = readService(parseBody(request), 'request')
+    const definition = readService(jsonBody(request).value, 'request')
     const { service, checks } = toService(definition)
     request.permissions.require('service', service.name, 'write')
     if (this.#services.get(service.id) !== undefined) this.#requireWrite(request, service.id)
@@ -178,7 +161,7 @@ export class ServiceRoutes {
   }
 
   #registerCheck(request: ConsulRequest): Promise<void> {
-    const definition = readCheck(parseBody(request), 'request')
+    const definition = readCheck(jsonBody(request).value, 'request')
     if (!definition.name) throw new ConsulError(400, 'Missing check name')
     const { id, serviceId } = toCheck(definition)
     this.#requireWrite(request, serviceId)
@@ -223,37 +206,14 @@ export class ServiceRoutes {
     }
   }
 
-  #serviceJson(service: LocalService): { ID: string; [field: string]: unknown } {
-    const { id, name, tags, meta, port, address, weights, enableTagOverride } = service
-    const tagged = Object.entries(service.taggedAddresses).map(
-      ([key, each]) => [key, { Address: each.address, Port: each.port }] as const,
-    )
-    return {
-      ...{ ID: id, Service: name, Tags: tags, Meta: meta, Port: port, Address: address },
-      ...(tagged.length > 0 && { TaggedAddresses: Object.fromEntries(tagged) }),
-      Weights: { Passing: weights.passing, Warning: weights.warning },
-      EnableTagOverride: enableTagOverride,
-      Datacenter: this.#view.datacenter,
-    }
+  #serviceJson(service: LocalService): ServiceJson {
+    return { ...serviceFields(service), Datacenter: this.#view.datacenter }
   }
 
-  #checkJson(check: LocalCheck): { CheckID: string; [field: string]: unknown } {
-    const { id, name, status, notes, output, type, serviceId, intervalMs, timeoutMs } = check
-    const { name: serviceName = '', tags = [] } = this.#services.get(serviceId) ?? {}
-    return {
-      ...{ Node: this.#node, CheckID: id, Name: name, Status: status, Notes: notes, Output: output },
-      ...{ ServiceID: serviceId, ServiceName: serviceName, ServiceTags: tags, Type: type },
-      Interval: intervalMs ? formatGoDuration(intervalMs) : '',
-      Timeout: timeoutMs ? formatGoDuration(timeoutMs) : '',
-      ...{ ExposedPort: 0, Definition: {}, CreateIndex: 0, ModifyIndex: 0 },
-    }
+  #checkJson(check: LocalCheck): CheckJson & Readonly<Record<string, unknown>> {
+    const [Interval, Timeout] = [check.intervalMs, check.timeoutMs].map((ms) => (ms ? formatGoDuration(ms) : ''))
+    return { ...checkJson(check, this.#node, this.#services.get(check.serviceId)), Interval, Timeout, ExposedPort: 0 }
   }
-}
-
-/** Returns the body as it was sent. @throws ConsulError 400 unless it is a JSON object. */
-function parseBody(request: ConsulRequest): unknown {
-  jsonBody(request)
-  return JSON.parse(request.body.toString())
 }
 
 function worstOf(statuses: readonly Health[]): Health {
