@@ -76,7 +76,22 @@ export class RulePermissions implements Permissions {
  * @throws ConsulError 403
  */
 export function requireSomeRead(permissions: Permissions, resource: AclResource): void {
-  if (!permissions.rules.some((rule) => rule.startsWith(resource))) permissions.require(resource, '', 'read')
+  if (!hasRuleFor(permissions, resource)) permissions.require(resource, '', 'read')
+}
+
+/** Returns whether any rule concerns a kind of resource. */
+export function hasRuleFor({ rules }: Permissions, resource: AclResource): boolean {
+  return rules.some((rule) => rule.startsWith(`${resource}:`))
+}
+
+/** Returns whether all services and nodes may be read. */
+export function mayReadCatalog(permissions: Permissions): boolean {
+  return permissions.allows('service', '', 'read') && permissions.allows('node', '', 'read')
+}
+
+/** Returns the header that says that ACLs have removed results, if they have. */
+export function aclFilterHeader(isFiltered: boolean): Record<string, string> {
+  return isFiltered ? { 'X-Consul-Results-Filtered-By-ACLs': 'true' } : {}
 }
 
 const TOKEN_ADVICE = 'Set CONSUL_HTTP_TOKEN or the X-Consul-Token header to the output of "hearsay token"'

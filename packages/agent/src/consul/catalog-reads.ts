@@ -1,6 +1,7 @@
 import { KeyedListeners } from 'hearsay/internal/base'
 import type { CatalogResource, CatalogView } from 'hearsay/plugins'
 import type { AgentNode } from '../options.ts'
+import { aclFilterHeader, mayReadCatalog } from './acl.ts'
 import type { BlockingQueries, Subscribe } from './blocking.ts'
 import { CatalogSelection } from './catalog-selection.ts'
 import { isConsistentRead } from './query.ts'
@@ -72,7 +73,7 @@ export class CatalogReads {
       const { json, isFilteredByAcl } = near
         ? await renderBody(view, request, render, this.#distanceFrom(near))
         : latest
-      return isFilteredByAcl ? { json, headers: { 'X-Consul-Results-Filtered-By-ACLs': 'true' } } : { json }
+      return { json, headers: aclFilterHeader(isFilteredByAcl) }
     })
   }
 
@@ -131,8 +132,7 @@ export class CatalogReads {
 }
 
 function cacheKey(viewId: number, path: string, { rest, query, permissions }: ConsulRequest): string {
-  const readsAll = permissions.allows('service', '', 'read') && permissions.allows('node', '', 'read')
-  const parts: unknown[] = [viewId, path, rest, readsAll || permissions.rules]
+  const parts: unknown[] = [viewId, path, rest, mayReadCatalog(permissions) || permissions.rules]
   query.forEach((value, name) => BODY_PARAMETERS.has(name) && parts.push(name, value))
   return JSON.stringify(parts)
 }

@@ -41,6 +41,11 @@ export function requireRest({ rest }: Pick<ConsulRequest, 'rest'>, what: string)
   return rest
 }
 
+/** Returns whether a text has the form of Consul's ids for sessions, nodes and events. */
+export function isUuid(text: string): boolean {
+  return /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i.test(text)
+}
+
 /** Returns whether the request asks for a consistent read. @throws ConsulError 400 if that conflicts with others. */
 export function isConsistentRead({ query }: HasQuery): boolean {
   if (!query.has('consistent')) return false

@@ -14,7 +14,7 @@ import { errorMessage, KeyedListeners } from 'hearsay/internal/base'
 import type { AgentNode } from '../options.ts'
 import { requireSomeRead } from './acl.ts'
 import type { BlockingQueries } from './blocking.ts'
-import { requireRest, uint64Param } from './query.ts'
+import { isUuid, requireRest, uint64Param } from './query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from './route.ts'
 
 /** The payload of the Serf event that carries a Consul event: its name, payload, node, service and tag filters. */
@@ -42,7 +42,6 @@ const PREFIX = 'consul:event:'
 /** Consul agents that receive this event run a command. */
 const REMOTE_EXEC = '_rexec'
 const MAX_EVENTS = 256
-const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/
 
 /** Consul's user events. They have Consul's encoding, so they also reach Consul agents in the same gossip pool. */
 export class UserEvents {
@@ -88,7 +87,7 @@ export class UserEvents {
   }
 
   #receive(event: WireEvent, ltime: number): void {
-    if (!UUID.test(event.ID)) throw new Error('its id is not a UUID')
+    if (!isUuid(event.ID)) throw new Error('its id is not a UUID')
     const { node, service, tag } = compileFilters(event)
     const { name, catalog } = this.#node
     const hasService = (): boolean =>

@@ -2,7 +2,7 @@ import { HearsayError } from 'hearsay'
 import { errorMessage } from 'hearsay/internal/base'
 import type { Federation } from 'hearsay/plugins'
 import type { AgentAccess } from '../access/agent-access.ts'
-import { RulePermissions, tokenOf } from '../consul/acl.ts'
+import { mayReadCatalog, RulePermissions, tokenOf } from '../consul/acl.ts'
 import { waitParam } from '../consul/blocking.ts'
 import type { ConsulApi } from '../consul/consul-api.ts'
 import { responseBody } from '../consul/response-body.ts'
@@ -32,7 +32,7 @@ export async function forward(
   generatedToken: string,
 ): Promise<ConsulResponse> {
   const { method, url, body, permissions, query, signal } = request
-  const readsCatalog = permissions.allows('service', '', 'read') && permissions.allows('node', '', 'read')
+  const readsCatalog = mayReadCatalog(permissions)
   const token = tokenOf(request) === generatedToken ? 'local' : tokenOf(request) // the secret of this agent stays here
   const search = new URLSearchParams([...query].filter(([name]) => name !== 'token'))
   const payload = pack({ method, url: `${url.split('?', 1)[0]}?${search.toString()}`, token, readsCatalog }, body)

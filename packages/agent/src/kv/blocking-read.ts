@@ -28,8 +28,3 @@ export function blockingRead<T>(
     return { ...response, headers: { ...response.headers, ...consistency, 'X-Consul-Index': String(listing.index) } }
   })
 }
-
-/** Returns the header that says that ACLs have removed results, if they have. */
-export function filterHeader(all: readonly unknown[], visible: readonly unknown[]): Record<string, string> {
-  return visible.length < all.length ? { 'X-Consul-Results-Filtered-By-ACLs': 'true' } : {}
-}

@@ -1,6 +1,7 @@
+import { aclFilterHeader, hasRuleFor } from '../consul/acl.ts'
 import { isConsistentRead, requireRest, uint64Param } from '../consul/query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
-import { blockingRead, filterHeader } from './blocking-read.ts'
+import { blockingRead } from './blocking-read.ts'
 import { entryJson, keyProblem, type KvEntry } from './entry.ts'
 import { type KvTarget, requireStrong } from './kv-target.ts'
 import type { KvOperation } from './operations.ts'
@@ -24,11 +25,11 @@ function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> 
   const isTree = query.has('keys') || query.has('recurse')
   const range = isTree ? { prefix: rest } : { key: requireRest(request, 'key name') }
   // A token that can read no key at all gets an error instead of a list that looks empty.
-  if (!isTree || !permissions.rules.some((rule) => rule.startsWith('kv:'))) permissions.require('kv', rest, 'read')
+  if (!isTree || !hasRuleFor(permissions, 'kv')) permissions.require('kv', rest, 'read')
   if (isConsistentRead(request)) requireStrong(target, 'Consistent reads')
   return blockingRead(target.blocking, request, [target.strong?.kv ?? target.gossip, range], (entries) => {
     const visible = entries.filter(({ key }) => permissions.allows('kv', key, 'read'))
-    const headers = filterHeader(entries, visible)
+    const headers = aclFilterHeader(visible.length < entries.length)
     const [first] = visible
     if (query.has('keys') && (first !== undefined || rest === '')) return { headers, json: listKeys(request, visible) }
     if (first === undefined) return { headers, status: 404 }

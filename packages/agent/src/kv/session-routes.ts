@@ -1,8 +1,9 @@
+import { aclFilterHeader, hasRuleFor } from '../consul/acl.ts'
 import { parseGoDuration } from '../consul/go-duration.ts'
 import { jsonBody, JsonFields } from '../consul/json-body.ts'
-import { requireRest } from '../consul/query.ts'
+import { isUuid, requireRest } from '../consul/query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
-import { blockingRead, filterHeader } from './blocking-read.ts'
+import { blockingRead } from './blocking-read.ts'
 import { type KvTarget, requireStrong } from './kv-target.ts'
 import { bindingProblem } from './session-monitor.ts'
 import type { Session, SessionSettings } from './sessions.ts'
@@ -32,7 +33,7 @@ export function sessionRoutes(target: KvTarget): ConsulRoute[] {
 
 /** @throws ConsulError 500, as Consul does, unless the text has the form of a session id. */
 export function checkSessionId(id: string): void {
-  if (/^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i.test(id)) return
+  if (isUuid(id)) return
   throw new ConsulError(500, 'failed session lookup: index error: UUID must be 36 characters')
 }
 
@@ -111,12 +112,12 @@ function list(target: KvTarget, request: ConsulRequest, prefix: string, node?: s
       (session) => node === undefined || session.node.toLowerCase() === node.toLowerCase(),
     )
     const visible = selected.filter((session) => request.permissions.allows('session', session.node, 'read'))
-    return { headers: filterHeader(selected, visible), json: visible.map(sessionJson) }
+    return { headers: aclFilterHeader(visible.length < selected.length), json: visible.map(sessionJson) }
   })
 }
 
 function requireAnyRule({ agentName }: KvTarget, { permissions }: ConsulRequest, access: 'read' | 'write'): void {
-  if (!permissions.rules.some((rule) => rule.startsWith('session:'))) permissions.require('session', agentName, access)
+  if (!hasRuleFor(permissions, 'session')) permissions.require('session', agentName, access)
 }
 
 function sessionJson(session: Session): object {

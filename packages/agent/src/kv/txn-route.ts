@@ -1,4 +1,5 @@
 import { errorMessage } from 'hearsay/internal/base'
+import { hasRuleFor } from '../consul/acl.ts'
 import { JsonFields } from '../consul/json-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
 import { entryJson, keyProblem } from './entry.ts'
@@ -32,7 +33,7 @@ async function transact(target: KvTarget, request: ConsulRequest): Promise<Consu
 
 function refusalOf({ verb, key }: KvOperation, { permissions }: ConsulRequest): string | undefined {
   if (key === '' && !isTreeVerb(verb)) return 'Must provide key'
-  const isFiltered = verb === 'get-tree' && permissions.rules.some((rule) => rule.startsWith('kv:'))
+  const isFiltered = verb === 'get-tree' && hasRuleFor(permissions, 'kv')
   try {
     if (!isFiltered) permissions.require('kv', key, isReadVerb(verb) ? 'read' : 'write')
   } catch (error) {

@@ -1,5 +1,6 @@
 import type { HealthStatus } from 'hearsay/plugins'
 import { type JsonFields, jsonBody } from '../consul/json-body.ts'
+import { isUuid } from '../consul/query.ts'
 import { ConsulError, type ConsulRequest, type ConsulRoute, type Permissions } from '../consul/route.ts'
 import type { ConsulRouter } from '../consul/router.ts'
 import type { AgentNode } from '../options.ts'
@@ -82,7 +83,7 @@ function deregister(parts: ExternalParts, _name: string, body: JsonFields): void
 function readNode(name: string, body: JsonFields): ExternalParts['node'] {
   const id = body.string('ID') ?? ''
   const address = body.string('Address') || fail('Must provide address if SkipNodeUpdate is not set')
-  if (id !== '' && !/^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i.test(id)) fail('Bad node ID: it must be a UUID')
+  if (id !== '' && !isUuid(id)) fail('Bad node ID: it must be a UUID')
   return {
     name,
     id,
