@@ -64,6 +64,7 @@ export interface CheckJson {
   readonly Node: string
   readonly CheckID: string
   readonly Status: string
+  readonly [field: string]: unknown
 }
 
 /** Converts the checks of an instance, or else those of the node itself. */

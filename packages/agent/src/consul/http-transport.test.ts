@@ -4,12 +4,13 @@ import { type AddressInfo, connect, type Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { gunzipSync } from 'node:zlib'
+import { KeyedListeners } from 'hearsay/internal/base'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { AgentAccess } from '../access/agent-access.ts'
 import { RecentLog } from '../log/recent-log.ts'
 import { RequestTimer } from '../metrics/request-times.ts'
 import { Acl } from './acl.ts'
-import { BlockingQueries, Watchers } from './blocking.ts'
+import { BlockingQueries } from './blocking.ts'
 import { formatGoDuration, parseGoDuration } from './go-duration.ts'
 import { HttpTransport } from './http-transport.ts'
 import { jsonBody } from './json-body.ts'
@@ -97,18 +98,22 @@ describe('the HTTP transport of the Consul-compatible API', () => {
 describe('blocking queries', () => {
   it('admits 10,000 waiters, and wakes them over many turns of the event loop', async () => {
     const blocking = new BlockingQueries(() => ({ isConnected: true, lastContactMs: 0 }))
-    const watchers = new Watchers<string>()
+    const watchers = new KeyedListeners<string>()
     let index = 5
     const run = (seen: number): Promise<unknown> => {
       const request = { query: new URLSearchParams(`index=${seen}`), signal: new AbortController().signal }
-      return blocking.run(request as ConsulRequest, { index: () => index, subscribe: watchers.on('key') }, () => ({}))
+      return blocking.run(
+        request as ConsulRequest,
+        { index: () => index, subscribe: (wake: () => void) => watchers.add('key', wake) },
+        () => ({}),
+      )
     }
     const waiting = Array.from({ length: 10_000 }, () => run(5))
     await nextTurn()
     await expect(run(5)).rejects.toMatchObject({ status: 429 })
     await expect(run(4)).resolves.toMatchObject({ headers: { 'X-Consul-Index': '5' } })
     index++
-    watchers.wake('key')
+    watchers.notify('key')
     await waiting[0]
     await nextTurn()
     expect(blocking.waiters).toBeGreaterThan(9000)

@@ -210,7 +210,7 @@ export class ServiceRoutes {
     return { ...serviceFields(service), Datacenter: this.#view.datacenter }
   }
 
-  #checkJson(check: LocalCheck): CheckJson & Readonly<Record<string, unknown>> {
+  #checkJson(check: LocalCheck): CheckJson {
     const [Interval, Timeout] = [check.intervalMs, check.timeoutMs].map((ms) => (ms ? formatGoDuration(ms) : ''))
     return { ...checkJson(check, this.#node, this.#services.get(check.serviceId)), Interval, Timeout, ExposedPort: 0 }
   }
