@@ -247,18 +247,28 @@ describe.concurrent('agents in Kubernetes', () => {
     await until(() => cluster.service('db'), undefined)
   })
 
-  it('expire the imports from another datacenter when their own gateway is lost', async (context) => {
+  it('keep the imports from another datacenter for their own period when the gateway is lost', async (context) => {
     const [east, west, cluster] = [new World(context), new World(context), new FakeCluster()]
     const federation = { expireAfterMs: 2000 }
     const [port] = await freePorts(1)
     const remote = { datacenter: 'east', federation, wan: { bind: `127.0.0.1:${port}` } }
-    await east.agent('east', await east.serve(webCluster('10.1.0.1')), {}, remote)
+    const { node } = await east.agent('east', await east.serve(webCluster('10.1.0.1')), {}, remote)
+    node.catalog.register({ name: 'db', address: '10.5.0.1', port: 1, tags: ['kubernetes-import'], replicate: true })
     const wan = { bind: '127.0.0.1:0', join: [remote.wan.bind] }
     const gateway = await west.agent('gateway', undefined, {}, { datacenter: 'west', federation, wan })
     await west.agent('west', await west.serve(cluster), { expireAfterMs: 1000 }, { datacenter: 'west', federation })
     await untilRouted(cluster, '10.1.0.1')
+    const patient = new FakeCluster()
+    const importer = await west.agent('patient', await west.serve(patient), {}, { datacenter: 'west', federation })
+    await until(() => routesOf(patient.slices, 'db'), ['tcp-1 10.5.0.1 1'])
+    await untilRouted(patient, '10.1.0.1')
     await gateway.close()
     await untilRouted(cluster)
+    for await (const [copy] of importer.node.federation.imports())
+      if (copy?.state !== 'current' && copy?.state !== 'stale') break
+    patient.put(exportedService('web'), sliceOf('web', ['10.3.0.1']))
+    await untilRouted(patient, '10.1.0.1', '10.3.0.1')
+    context.expect(routesOf(patient.slices, 'db')).toEqual(['tcp-1 10.5.0.1 1'])
   })
 
   it('keep the last export, and say why, when the catalog refuses a new one', async (context) => {
