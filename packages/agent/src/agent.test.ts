@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { freePort } from '../../../test/support/free-ports.ts'
 import { waitUntil } from '../../../test/support/wait-until.ts'
 import type { Logger } from '../../hearsay/src/node/api.ts'
@@ -36,6 +36,22 @@ function recordingLogger(): { lines: string[]; logger: Logger } {
 }
 
 describe('Agent', () => {
+  it('keeps a rotated key in its data directory, until another key is configured', async () => {
+    const dataDir = mkdtempSync(join(tmpdir(), 'hearsay-agent-'))
+    onTestFinished(() => rmSync(dataDir, { recursive: true }))
+    const ringWith = async (key: string | Uint8Array, rotates = false): Promise<readonly string[]> => {
+      const { node } = await start({ key, dataDir })
+      if (rotates) for await (const _ of node.keys.rotate());
+      const { ring } = node.keys
+      await running.pop()?.close()
+      return ring
+    }
+    const [first, second] = [Buffer.alloc(16, 1), Buffer.alloc(16, 2)]
+    const rotated = await ringWith(first, true)
+    expect(await ringWith(`${first.toString('base64')}\n`)).toEqual(rotated)
+    expect(await ringWith(second)).not.toContain(rotated[0])
+  })
+
   it('returns and logs what it could not hand over within leaveTimeoutMs', async () => {
     const { lines, logger } = recordingLogger()
     const agent = await start({ logger, leaveTimeoutMs: 50 })

@@ -1,4 +1,6 @@
+import { createHash } from 'node:crypto'
 import { join } from 'node:path'
+import { isUint8Array } from 'node:util/types'
 import {
   createNode,
   HearsayError,
@@ -385,6 +387,18 @@ function namesByStatus(members: readonly Member[]): StatusResponse['members'] {
   return names
 }
 
+/**
+ * Returns where rotated keys are saved. The name depends on the configured keys, so that configuring a new key, as after a
+ * leak, takes effect instead of being overridden by the saved ones.
+ */
+function defaultKeyring({ dataDir, key = [] }: AgentOptions): string | undefined {
+  const keys = [key]
+    .flat()
+    .map((each) => (isUint8Array(each) ? Buffer.from(each).toString('base64') : String(each).trim()))
+  if (dataDir === undefined || keys.length === 0) return undefined
+  return join(dataDir, `.keyring-${createHash('sha256').update(keys.join()).digest('hex').slice(0, 8)}`)
+}
+
 /** Cannot collide with a store, because store directories never start with a dot. */
 const SNAPSHOT_FILE = '.snapshot'
 
@@ -413,10 +427,11 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   const plugins = [...strongStorePlugins(options), kvPeers()]
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
+  const { keyring = defaultKeyring(options) } = options
   const saved = await loadServices(options)
   const log = new RecentLog(logger)
   const wan = await startWanNode(options, log)
-  const node = await createNode({ ...toNodeOptions(options, plugins, wan), snapshot, logger: log }).catch(
+  const node = await createNode({ ...toNodeOptions(options, plugins, wan), snapshot, keyring, logger: log }).catch(
     async (error) => {
       await wan?.close()
       throw error

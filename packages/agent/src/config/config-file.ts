@@ -54,6 +54,11 @@ function readPair({ key, value }: Pair, path: string, lines: LineCounter, docume
   const setting = SETTINGS.find(
     (candidate) => candidate.key === name || (candidate.kind === 'documents' && candidate.flag === name),
   )
+  if (setting === undefined && /^(?:node_name|data_dir|bind_addr|retry_join|server|ports|encrypt)$/.test(name)) {
+    const advice =
+      'leave Consul’s own configuration file out, and translate it as the guide "Migrate from Consul" describes'
+    throw new ConfigError(origin, `"${name}" is a setting of Consul: ${advice}`)
+  }
   if (setting === undefined) {
     throw new ConfigError(
       origin,

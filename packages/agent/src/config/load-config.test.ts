@@ -212,6 +212,7 @@ describe('a configuration', () => {
     expect(await loadError({ file: writeConfig('name: a\nbnd: x\n') })).toMatch(
       /^hearsay\.yaml:2: unknown key "bnd"; did you mean "bind"\?/,
     )
+    expect(await loadError({ file: writeConfig('node_name: a') })).toMatch(/is a setting of Consul/)
     expect(await loadError({ file: writeConfig('swim: {probeTimeout: 1}') })).toMatch(
       /^hearsay\.yaml:1: unknown setting "probeTimeout"; did you mean "probeTimeoutMs"\?/,
     )

@@ -171,6 +171,21 @@ describe('compareViews', () => {
 })
 
 describe('the doctor', () => {
+  it('suspects the key if a member is missing and packets cannot be decrypted, and so does "why"', async () => {
+    const net = virtualNetwork()
+    const [a, b] = await createCluster(net, 3)
+    const stats = a.stats.bind(a)
+    Object.assign(a, { stats: () => ({ ...stats(), dropped: { ERR_WRONG_KEY: 7 } }) })
+    const keys = async (): Promise<unknown> =>
+      diagnose(await net.settle(gatherFindings(a))).find(({ check }) => check === 'keys')?.verdict
+    expect(await keys()).toBe('ok')
+    net.pause(b)
+    await net.until(() => statusOf(a, 'n1') === 'failed')
+    await net.advance(5000)
+    expect(await keys()).toBe('warning')
+    expect((await why(net, a, 'n1')).conclusion).toMatch(/probably has another key/)
+  })
+
   it('passes a healthy cluster, and suggests the next step for a failed member', async () => {
     const net = virtualNetwork()
     const [a, b] = await createCluster(net, 3, { partition: { expected: 3 } })

@@ -165,7 +165,14 @@ function checkClocks({ comparison, self }: Findings): CheckOutcome {
   return ok(`skew is at most ${maxSkewMs.toFixed(0)} ms`)
 }
 
-function checkKeys({ comparison }: Findings): CheckOutcome {
+function checkKeys({ comparison, stats, members, seeds }: Findings): CheckOutcome {
+  const undecrypted = stats.dropped['ERR_WRONG_KEY'] ?? 0
+  const isAnyMissing = members.some(({ status }) => status === 'failed') || seeds.some(({ isMember }) => !isMember)
+  if (undecrypted > 0 && isAnyMissing)
+    return warning(
+      `none of this node's keys decrypted ${undecrypted} packets, so a missing member or seed may have another key`,
+      'Compare "hearsay keys list" here and there, and give the member that differs the current key',
+    )
   const all = comparison?.survey.members ?? []
   const rings = new Map<string, string[]>()
   for (const { name, keys } of all) {

@@ -25,6 +25,8 @@ export interface Evidence {
   /** Other members that went silent at about the same time. `others` is the total number of other members. */
   readonly alsoFailed: readonly string[]
   readonly others: number
+  /** How many packets this node could not decrypt since it started. */
+  readonly undecrypted?: number | undefined
 }
 
 /** An explanation and a suggested action, one sentence each. */
@@ -159,6 +161,11 @@ function explainFailed(evidence: Evidence): Explanation {
     return guess(
       `${since}, but is alive for ${believers}: probably it has just returned, or only this node cannot reach it.`,
       `If this lasts, check the network between this host and ${member?.host}.`,
+    )
+  if (evidence.undecrypted && !wasRefused(evidence))
+    return guess(
+      `${since}, and this node has received ${evidence.undecrypted} packets that it cannot decrypt: if ${name} is running, it probably has another key.`,
+      `Compare "hearsay keys list" here and on ${member?.host}. If the keys match, check that host and the network to it.`,
     )
   if (wasRefused(evidence))
     return guess(

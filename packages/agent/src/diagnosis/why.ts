@@ -48,6 +48,7 @@ export async function explainMember(
     member,
     entries,
     now: node.diagnosis.now,
+    undecrypted: node.stats().dropped['ERR_WRONG_KEY'],
     witnesses,
     ...nearby,
     alsoFailed,

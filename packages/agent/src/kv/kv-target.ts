@@ -27,5 +27,8 @@ export interface KvTarget {
 export function requireStrong({ strong }: KvTarget, feature: string): StrongParts {
   if (strong !== undefined) return strong
   const advice = 'start all agents with --strong-store etcd:URL, or with --strong-store embedded:NODE for development'
-  throw new ConsulError(500, `${feature} need a strong store: ${advice}`)
+  throw new ConsulError(
+    500,
+    `${feature} need a strong store: ${advice}. Existing keys do not move there: save them first with "hearsay kv export"`,
+  )
 }

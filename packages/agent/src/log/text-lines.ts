@@ -21,7 +21,8 @@ export class TextLogFormatter {
 /** Formats a message and its fields as "member joined member=web-1", with control characters escaped. */
 export function formatMessage(message: string, fields: object): string {
   const rest = Object.entries(fields).filter(([key]) => !FIXED_FIELDS.has(key))
-  return escapeForTerminal(message) + rest.map(([key, value]) => ` ${key}=${quoted(value)}`).join('')
+  const shown = rest.filter(([key, value]) => key !== 'message' || value !== message) // a warning has its text twice
+  return escapeForTerminal(message) + shown.map(([key, value]) => ` ${key}=${quoted(value)}`).join('')
 }
 
 /** Formats a value, quoting it if it contains spaces or special characters. */

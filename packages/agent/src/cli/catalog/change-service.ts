@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises'
+import { nearest } from 'hearsay/internal/base'
 import { Command, Option } from 'commander'
 import { errorMessage } from 'hearsay/internal/base'
 import type { ConsulRequestOptions } from '../agent-client.ts'
@@ -83,8 +84,7 @@ export function deregisterCommand(): Command {
     .description('remove a service instance and its checks from this agent')
     .argument('<ID>', 'the id of the instance')
     .action(async (id: string, options: ClientOptions) => {
-      // As in Consul, deregistering an unknown id succeeds, which would hide a typo.
-      await createContext(options).client.consul(`/v1/agent/service/${encodeURIComponent(id)}`)
+      await requireInstance(options, id) // as in Consul, deregistering an unknown id succeeds, which would hide a typo
       await change(options, `service/deregister/${encodeURIComponent(id)}`, {}, `deregistered ${id}`)
     })
   return examples(addClientOptions(command), ['hearsay service deregister web-1'])
@@ -98,17 +98,29 @@ export function maintCommand(): Command {
     .option('--all', 'apply to the node, and so to all of its instances')
     .option('--reason <TEXT>', 'shown in the output of the check')
     .option('--disable', 'end maintenance mode')
-    .action((id: string | undefined, options: ClientOptions & { all?: true; reason?: string; disable?: true }) => {
-      const { all, reason, disable = false } = options
-      if ((id === undefined) === (all === undefined)) throw new CliError(EXIT.usage, 'pass either ID or --all')
-      const path = id === undefined ? 'maintenance' : `service/maintenance/${encodeURIComponent(id)}`
-      const done = `${disable ? 'disabled' : 'enabled'} maintenance mode for ${id ?? 'the node'}`
-      return change(options, path, { query: { enable: String(!disable), reason } }, done)
-    })
+    .action(
+      async (id: string | undefined, options: ClientOptions & { all?: true; reason?: string; disable?: true }) => {
+        const { all, reason, disable = false } = options
+        if ((id === undefined) === (all === undefined)) throw new CliError(EXIT.usage, 'pass either ID or --all')
+        if (id !== undefined) await requireInstance(options, id)
+        const path = id === undefined ? 'maintenance' : `service/maintenance/${encodeURIComponent(id)}`
+        const done = `${disable ? 'disabled' : 'enabled'} maintenance mode for ${id ?? 'the node'}`
+        return change(options, path, { query: { enable: String(!disable), reason } }, done)
+      },
+    )
   return examples(addClientOptions(command), [
     'hearsay service maint web-1 --reason "deploying v2"',
     'hearsay service maint web-1 --disable',
   ])
+}
+
+/** @throws {CliError} If the agent has no instance with this id. */
+async function requireInstance(options: ClientOptions, id: string): Promise<void> {
+  const ids = Object.keys((await createContext(options).client.consul('/v1/agent/services')).json<object>())
+  if (ids.includes(id)) return
+  const guess = ids.length === 0 ? '' : `Did you mean "${nearest(id, ids)}"? `
+  const advice = `${guess}To change an instance on another node, run the command there or pass --http`
+  throw new CliError(EXIT.notFound, `this agent has no instance with the id "${id}". ${advice}`)
 }
 
 async function change(

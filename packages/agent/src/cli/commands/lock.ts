@@ -17,6 +17,7 @@ export function lockCommand(): Command {
     .argument('<KEY>', 'the name of the lock, as for "consul lock"')
     .argument('<COMMAND...>', 'the program and its arguments, after "--"; it gets HEARSAY_FENCING_TOKEN')
     .option('--timeout <DURATION>', durationHelp('give up if the lock is not acquired in this time'), timerSeconds)
+    .showHelpAfterError('Put "--" before the command, as in: hearsay lock KEY -- ls -l')
     .action(run)
   return examples(addClientOptions(command), [
     'hearsay lock jobs/backup -- ./backup.sh --full',

@@ -32,6 +32,7 @@ export function writeCommands(): Record<'put' | 'cas' | 'del', Command> {
       write(key, await readValue(value), { ...options, cas: index }),
     )
   const del = new Command('del')
+    .alias('delete')
     .description('delete a key; succeeds even if the key does not exist')
     .argument('<KEY>', 'the key to delete')
     .option('--recurse', 'delete all keys that start with KEY; "/" deletes every key')

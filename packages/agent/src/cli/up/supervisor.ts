@@ -41,6 +41,6 @@ export class AgentSupervisor {
     if (agent === undefined || agent.state !== 'down' || this.#signal.aborted) return
     await this.#cluster
       .restart(agent)
-      .catch((error: unknown) => this.#cluster.reportProblem(`${name} did not start`, error))
+      .catch((error: unknown) => this.#signal.aborted || this.#cluster.reportProblem(`${name} did not start`, error))
   }
 }
