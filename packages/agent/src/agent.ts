@@ -43,6 +43,7 @@ import { RecentWarnings } from './recent-warnings.ts'
 import { strongStorePlugins } from './strong/options.ts'
 import type { AgentServices } from './services/agent-services.ts'
 import { loadServices, type SavedServices, ServiceFeature } from './services/service-feature.ts'
+import { invitationsOf, storeInvitations } from './store-invitations.ts'
 import { StrongCatalog } from './strong/strong-catalog.ts'
 import { VERSION } from './version.ts'
 
@@ -129,6 +130,7 @@ export class Agent implements AsyncDisposable {
     this.#strongCatalog?.start()
     await this.#stores.openAtStartup()
     this.#kv.start()
+    invitationsOf(this.node).start()
     await this.#servers.listen()
     await this.#dns.listen()
   }
@@ -369,7 +371,7 @@ export class Agent implements AsyncDisposable {
       this.node.close(),
       this.wan?.close(),
       this.#handlers.close(),
-      this.#services.close(),
+      this.services.close(),
     ])
     this.#stopLog.abort()
     this.#resolveClosed()
@@ -424,7 +426,7 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   dnsSettings(options.dns)
   checkLeaveTimeout(options)
   checkFederation(options)
-  const plugins = [...strongStorePlugins(options), kvPeers()]
+  const plugins = [...strongStorePlugins(options), storeInvitations(), kvPeers()]
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
   const { keyring = defaultKeyring(options) } = options

@@ -1,11 +1,10 @@
-import { randomUUID } from 'node:crypto'
 import { HearsayError, type HearsayNode, type ReplicatedStore } from 'hearsay'
 import type { CatalogApi, StrongStore } from 'hearsay/plugins'
 import type { AgentStores } from '../agent-stores.ts'
 import type { ConsulApi } from '../consul/consul-api.ts'
 import { ConsulError, type ConsulRoute } from '../consul/route.ts'
+import { invitationsOf } from '../store-invitations.ts'
 import { GossipKv, KV_STORE } from './gossip-kv.ts'
-import { GOSSIP, type KvPeers } from './kv-peers.ts'
 import { kvRoutes } from './kv-routes.ts'
 import type { KvTarget, StrongParts } from './kv-target.ts'
 import { SessionMonitor } from './session-monitor.ts'
@@ -14,14 +13,10 @@ import { Sessions } from './sessions.ts'
 import { StrongKv } from './strong-kv.ts'
 import { txnRoute } from './txn-route.ts'
 
-const IDENTITY_KEY = 'consul/id'
-
 /** The agent's Consul-compatible keys, sessions and transactions. */
 export class AgentKv {
   readonly #node: HearsayNode
   readonly #stores: AgentStores
-  readonly #strongStore: StrongStore | undefined
-  readonly #peers: KvPeers
   readonly #strong: StrongParts | undefined
   readonly #stop = new AbortController()
 
@@ -29,8 +24,6 @@ export class AgentKv {
     const { signal } = this.#stop
     this.#node = node
     this.#stores = stores
-    this.#strongStore = store
-    this.#peers = (node as unknown as { readonly kvPeers: KvPeers }).kvPeers
     if (store !== undefined) {
       const sessions = new Sessions(store, signal)
       const monitor = new SessionMonitor(store, sessions, node.catalog, node.name, signal)
@@ -48,16 +41,10 @@ export class AgentKv {
 
   /** Call it once the agent's stores are open and its checks are registered. */
   start(): void {
-    const store = this.#strongStore
-    const hasGossipStore = (): boolean =>
-      store === undefined && this.#node.stores().some(({ name }) => name === KV_STORE)
-    void this.#strong?.monitor.run()
-    this.#peers.attach({
-      identify: async () => (store === undefined ? GOSSIP : identify(store).catch(() => '')),
-      hasGossipStore,
-      openGossipStore: () => this.#openGossipStore(),
-    })
-    if (store !== undefined || hasGossipStore()) this.#peers.announce()
+    if (this.#strong !== undefined) return void this.#strong.monitor.run()
+    const invitations = invitationsOf(this.#node)
+    invitations.accept(KV_STORE, () => this.#openGossipStore())
+    if (this.#node.stores().some(({ name }) => name === KV_STORE)) invitations.spread(KV_STORE)
   }
 
   /** Stops watching the strong store. Sessions stay valid, because the agent may be restarting. */
@@ -67,20 +54,9 @@ export class AgentKv {
 
   async #openGossipStore(): Promise<ReplicatedStore> {
     const store = await this.#stores.get(KV_STORE)
-    this.#peers.announce()
+    invitationsOf(this.#node).spread(KV_STORE)
     return store
   }
-}
-
-/** Returns a random id that the first agent has written to the store. Addresses cannot tell whether stores differ. */
-async function identify(store: StrongStore): Promise<string> {
-  const [entry] = (await store.read({ key: IDENTITY_KEY })).entries
-  if (entry !== undefined) return Buffer.from(entry.value).toString()
-  await store.transact({
-    guards: [{ key: IDENTITY_KEY, createRevision: 0 }],
-    operations: [{ type: 'put', key: IDENTITY_KEY, value: Buffer.from(randomUUID()) }],
-  })
-  return identify(store)
 }
 
 function reportingUnknownOutcomes(route: ConsulRoute): ConsulRoute {

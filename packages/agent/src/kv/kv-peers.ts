@@ -1,90 +1,74 @@
+import { randomUUID } from 'node:crypto'
 import { HearsayError } from 'hearsay'
-import { type Plugin, type PluginContext, rpc } from 'hearsay/plugins'
-
-/** Where an agent keeps its keys. */
-export interface KvLocation {
-  /** Returns {@link GOSSIP}, the id of the strong store, or `''` if that store is unreachable. */
-  identify(): Promise<string>
-  hasGossipStore(): boolean
-  openGossipStore(): Promise<unknown>
-}
+import { type Plugin, type PluginContext, rpc, type StrongStore } from 'hearsay/plugins'
 
 /** The identity of the gossip store. */
-export const GOSSIP = 'gossip'
-
-const METHOD = 'hearsay-agent/kv'
+const GOSSIP = 'gossip'
+const IDENTITY_KEY = 'consul/id'
+const METHOD = 'hearsay.agent.kv'
 const INTERVAL_MS = 10_000
 const TIMEOUT_MS = 8000
 const ADVICE = 'Give all agents the same --strong-store and etcd prefix: keys and locks are not shared between stores'
 
 /**
- * Tells the neighboring agents, in the order of their names, where this agent keeps its keys.
- *
- * A neighbor that also uses gossip opens the store and passes the word on. Every agent thus has a replica once any agent
- * has, which lets the keys outlive each agent. A neighbor with another store causes a warning on both sides.
+ * Detects agents that keep their keys in different stores. An agent with a strong store compares that store with those
+ * of its two neighbors in name order. A difference causes a warning on both sides.
  */
-export class KvPeers {
+class KvPeers {
   readonly #context: PluginContext
   readonly #request: (member: string, identity: string) => Promise<Uint8Array>
   /** Members such as Serf agents and applications. */
   readonly #notAgents = new Set<string>()
   readonly #mismatches = new Map<string, string>()
-  readonly #location: Promise<KvLocation>
-  #setLocation: (location: KvLocation) => void = () => {}
-  #hasGossipStore = (): boolean => false
   #timer: NodeJS.Timeout | undefined
   #neighbors = ''
 
   constructor(context: PluginContext) {
     const calls = context.use(rpc())
     this.#context = context
-    this.#location = new Promise((resolve) => (this.#setLocation = resolve))
     this.#request = (member, identity) => calls.request(member, METHOD, identity, { timeoutMs: TIMEOUT_MS })
-    calls.handle(METHOD, (payload, { from }) => this.#respond(from, Buffer.from(payload).toString()))
+    calls.handle(METHOD, async (payload, { from }) => {
+      const own = await this.#identify()
+      this.#compare(from, own, Buffer.from(payload).toString())
+      return own
+    })
     context.onEvent((event) => {
       if (event.type !== 'join' && event.type !== 'update' && event.type !== 'leave' && event.type !== 'fail') return
       this.#notAgents.delete(event.member.name)
       this.#mismatches.delete(event.member.name)
-      if (this.#timer !== undefined && this.#affectsNeighbors(event.member.name)) void this.#tellNeighbors()
+      if (this.#timer !== undefined && this.#affectsNeighbors(event.member.name)) void this.#askNeighbors()
     })
     context.diagnose(() =>
       Array.from(this.#mismatches.values(), (message) => ({ code: 'ERR_KV_SPLIT', message, advice: ADVICE })),
     )
-    // The handover needs a replica on another agent, which may have joined a moment ago.
-    context.hook('leave', () => (this.#hasGossipStore() ? this.#tellNeighbors() : undefined))
+    context.hook('start', () => void context.node.seedsTried.then(() => this.#start()))
     context.hook('close', () => clearInterval(this.#timer))
   }
 
-  /** Starts answering the neighbors. */
-  attach(location: KvLocation): void {
-    this.#setLocation(location)
-    this.#hasGossipStore = () => location.hasGossipStore()
+  get #store(): StrongStore | undefined {
+    return (this.#context.node as { readonly strongStore?: StrongStore }).strongStore
   }
 
-  /** Starts telling the neighbors. An agent that does not use the KV store sends nothing. */
-  announce(): void {
-    if (this.#timer !== undefined || this.#context.node.isClosed) return
-    this.#timer = setInterval(() => void this.#tellNeighbors(), INTERVAL_MS).unref()
-    void this.#tellNeighbors()
+  #start(): void {
+    if (this.#store === undefined || this.#context.node.isClosed) return
+    this.#timer = setInterval(() => void this.#askNeighbors(), INTERVAL_MS).unref()
+    void this.#askNeighbors()
   }
 
-  async #respond(from: string, theirs: string): Promise<string> {
-    const location = await this.#location
-    const own = await location.identify()
-    this.#compare(from, own, theirs)
-    if (own === GOSSIP && theirs === GOSSIP) await location.openGossipStore()
-    return own
+  /** Returns {@link GOSSIP}, the id of the strong store, or `''` if that store is unreachable. */
+  async #identify(): Promise<string> {
+    return this.#store === undefined ? GOSSIP : identify(this.#store).catch(() => '')
   }
 
-  async #tellNeighbors(): Promise<void> {
+  async #askNeighbors(): Promise<void> {
     const names = this.#candidates()
     this.#neighbors = JSON.stringify([names[0], names.at(-1)])
     if (names.length === 0) return
-    const own = await (await this.#location).identify()
-    await Promise.all([names, [...names].reverse()].map((direction) => this.#tellFirst(direction, own)))
+    const own = await this.#identify()
+    await Promise.all([names, [...names].reverse()].map((direction) => this.#askFirst(direction, own)))
   }
 
-  async #tellFirst(names: readonly string[], own: string): Promise<void> {
+  async #askFirst(names: readonly string[], own: string): Promise<void> {
     for (const name of names) {
       try {
         return this.#compare(name, own, Buffer.from(await this.#request(name, own)).toString())
@@ -121,7 +105,24 @@ export class KvPeers {
   }
 }
 
-/** Adds `node.kvPeers`. It is a plugin so that it can respond as soon as the node has joined. */
-export function kvPeers(): Plugin<{ readonly kvPeers: KvPeers }> {
-  return { name: 'kv-peers', setup: (context) => ({ kvPeers: new KvPeers(context) }) }
+/** Returns a random id that the first agent has written to the store. Addresses cannot show whether stores differ. */
+async function identify(store: StrongStore): Promise<string> {
+  const [entry] = (await store.read({ key: IDENTITY_KEY })).entries
+  if (entry !== undefined) return Buffer.from(entry.value).toString()
+  await store.transact({
+    guards: [{ key: IDENTITY_KEY, createRevision: 0 }],
+    operations: [{ type: 'put', key: IDENTITY_KEY, value: Buffer.from(randomUUID()) }],
+  })
+  return identify(store)
+}
+
+/** Reports `ERR_KV_SPLIT`. It is a plugin so that it can respond as soon as the node has joined. */
+export function kvPeers(): Plugin {
+  return {
+    name: 'kv-peers',
+    setup(context) {
+      void new KvPeers(context)
+      return {}
+    },
+  }
 }

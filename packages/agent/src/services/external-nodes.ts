@@ -1,10 +1,10 @@
-import { randomInt } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { HearsayError, type NodeWarning, type ReplicatedStore } from 'hearsay'
-import { errorMessage, sampleItems } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay/internal/base'
 import type { ExternalNode, HealthCheck, NodeDescription } from 'hearsay/plugins'
 import type { AgentNode } from '../options.ts'
+import { invitationsOf } from '../store-invitations.ts'
 import type { LocalService } from './api.ts'
 
 /** A check of an external node, or of one of its services. */
@@ -18,10 +18,6 @@ export interface ExternalParts {
 }
 
 const STORE = 'hearsay.external-nodes'
-/** The method with which an agent that has records tells another to open the store. */
-const OPEN_METHOD = 'hearsay.external-nodes.open'
-const INVITE_INTERVAL_MS = 2000
-const FANOUT = 8
 const SYNC_TIMEOUT_MS = 5000
 const PEER_TIMEOUT_MS = 2000
 
@@ -35,27 +31,22 @@ export class ExternalNodes {
   readonly #warn: (warning: NodeWarning) => void
   readonly #stale = new Set<string>()
   #opening: Promise<ReplicatedStore<unknown>> | undefined
-  #inviting: NodeJS.Timeout | undefined
 
   constructor(node: AgentNode, folder: string | undefined, warn: (warning: NodeWarning) => void) {
     this.#node = node
     this.#folder = folder
     this.#warn = warn
-    node.handle(OPEN_METHOD, async () => {
-      await this.#open().catch((error: unknown) => {
+    invitationsOf(node).accept(STORE, () =>
+      this.#open().catch((error: unknown) => {
         this.#report('open their store', error)
         throw error
-      })
-    })
+      }),
+    )
   }
 
   /** Lists the external nodes in the data directory. */
   async start(): Promise<void> {
     if (this.#folder !== undefined && existsSync(this.#folder)) await this.#open()
-  }
-
-  close(): void {
-    clearInterval(this.#inviting)
   }
 
   /**
@@ -68,11 +59,12 @@ export class ExternalNodes {
       throw new HearsayError('ERR_NOT_CAUGHT_UP', 'this agent has not yet received the external nodes: try again')
     })
     if (planWrites(store, name, edit).writes.length === 0) return // without making other agents open the store
-    const replicas = this.#peers().length > 0 || (await this.#inviteSome(FANOUT)) ? 2 : 1
+    const invitations = invitationsOf(this.#node)
+    const hasPeer = invitations.peers(STORE).length > 0 || (await invitations.invite(STORE, undefined, PEER_TIMEOUT_MS))
     const { parts, writes } = planWrites(store, name, edit)
     this.#list(name, parts) // validates
     try {
-      if (writes.length > 0) await store.batch(writes, { replicas, timeoutMs: PEER_TIMEOUT_MS })
+      if (writes.length > 0) await store.batch(writes, { replicas: hasPeer ? 2 : 1, timeoutMs: PEER_TIMEOUT_MS })
     } catch (error) {
       if ((error as HearsayError).code === 'ERR_TIMEOUT') return this.#report(`copy "${name}" to a peer yet`, error)
       this.#refresh(store, name)
@@ -113,42 +105,13 @@ export class ExternalNodes {
     } catch (error) {
       this.#report(`list "${name}"`, error)
     }
-    if (this.#inviting === undefined && !store.isClosed) this.#startInviting(store)
+    invitationsOf(this.#node).spread(STORE)
   }
 
   #list(name: string, parts: ExternalParts): void {
     const external = toExternalNode(parts)
     if (external === undefined) this.#node.catalog.deregisterNode(name)
     else this.#node.catalog.registerNode(external, { gossip: false })
-  }
-
-  /** Invitations spread like a rumor. New members are invited at once, and the periodic ones make up for any loss. */
-  #startInviting(store: ReplicatedStore<unknown>): void {
-    const hasRecords = (): boolean => !store.isClosed && store.size > 0
-    this.#inviting = setInterval(() => hasRecords() && void this.#inviteSome(1), INVITE_INTERVAL_MS).unref()
-    this.#node.on('join', ({ name }) => {
-      if (hasRecords() && Math.random() * this.#node.members().length < FANOUT) void this.#invite(name)
-    })
-    if (hasRecords()) void this.#inviteSome(FANOUT)
-  }
-
-  /** Invites random members that are not known to have the store open. Returns whether one accepted. */
-  #inviteSome(count: number): Promise<boolean> {
-    const peers = new Set([this.#node.name, ...this.#peers()])
-    const others = this.#node.members().filter(({ name, status }) => status === 'alive' && !peers.has(name))
-    const invitations = sampleItems(others, count, () => randomInt(2 ** 32)).map(({ name }) => this.#invite(name))
-    return Promise.all(invitations).then((accepted) => accepted.includes(true))
-  }
-
-  #invite(member: string): Promise<boolean> {
-    return this.#node.request(member, OPEN_METHOD, '', { timeoutMs: PEER_TIMEOUT_MS }).then(
-      () => true,
-      () => false, // the member need not be an agent
-    )
-  }
-
-  #peers(): readonly string[] {
-    return this.#node.stores().find(({ name }) => name === STORE)?.peers ?? []
   }
 
   #report(action: string, error: unknown): void {

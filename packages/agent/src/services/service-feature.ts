@@ -72,11 +72,6 @@ export class ServiceFeature {
     this.local.restore()
     await this.#external.start()
   }
-
-  close(): Promise<void> {
-    this.#external.close()
-    return this.local.close()
-  }
 }
 
 /** Returns a name-based UUID (RFC 9562, version 8), which is stable without a data directory. */

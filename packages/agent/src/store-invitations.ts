@@ -1,0 +1,92 @@
+import { randomInt } from 'node:crypto'
+import type { HearsayNode } from 'hearsay'
+import { sampleItems } from 'hearsay/internal/base'
+import { type Plugin, type PluginContext, rpc } from 'hearsay/plugins'
+
+const METHOD = 'hearsay.agent.open-store'
+const INTERVAL_MS = 2000
+const FANOUT = 8
+/** The invited agent may still be starting, and may wait for the store's first sync. */
+const TIMEOUT_MS = 8000
+
+/**
+ * Opens a store on all agents once one agent uses it, so that its records outlive each agent, and an unused store costs
+ * nothing. Invitations spread like a rumor. New members are invited at once, and periodic invitations make up for losses.
+ */
+export class StoreInvitations {
+  readonly #node: PluginContext['node']
+  readonly #request: (member: string, store: string, timeoutMs: number) => Promise<unknown>
+  readonly #openers = new Map<string, () => Promise<unknown>>()
+  readonly #spreading = new Set<string>()
+  #onStart = (): void => {}
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(context: PluginContext) {
+    const calls = context.use(rpc())
+    const started = new Promise<void>((resolve) => (this.#onStart = resolve))
+    this.#node = context.node
+    this.#request = (member, store, timeoutMs) => calls.request(member, METHOD, store, { timeoutMs })
+    calls.handle(METHOD, async (payload) => {
+      await started
+      const open = this.#openers.get(Buffer.from(payload).toString())
+      if (open === undefined) throw new Error('this agent does not use that store')
+      await open()
+    })
+    context.onEvent((event) => {
+      if (event.type !== 'join') return
+      for (const store of this.#spreading)
+        if (Math.random() * this.#node.members().length < FANOUT) void this.#send(store, [event.member.name])
+    })
+    // The handover needs a replica on another agent, which may have joined a moment ago.
+    context.hook('leave', async () => void (await Promise.all([...this.#spreading].map((store) => this.invite(store)))))
+    context.hook('close', () => clearInterval(this.#timer))
+  }
+
+  /** Accepts invitations to a store, by calling `open`. */
+  accept(store: string, open: () => Promise<unknown>): void {
+    this.#openers.set(store, open)
+  }
+
+  /** Starts answering invitations. Those that arrive earlier wait. */
+  start(): void {
+    this.#onStart()
+  }
+
+  /** Invites the other agents to an open store, from now on. */
+  spread(store: string): void {
+    if (this.#spreading.has(store) || this.#node.isClosed) return
+    this.#spreading.add(store)
+    this.#timer ??= setInterval(() => this.#spreading.forEach((each) => void this.invite(each, 1)), INTERVAL_MS).unref()
+    void this.invite(store)
+  }
+
+  /** Invites random members that are not known to have the store open. Resolves to whether one accepted. */
+  invite(store: string, count: number = FANOUT, timeoutMs?: number): Promise<boolean> {
+    const peers = new Set([this.#node.name, ...this.peers(store)])
+    const others = this.#node.members().filter(({ name, status }) => status === 'alive' && !peers.has(name))
+    const names = sampleItems(others, count, () => randomInt(2 ** 32)).map(({ name }) => name)
+    return this.#send(store, names, timeoutMs)
+  }
+
+  /** Returns the members that are known to have the store open. */
+  peers(store: string): readonly string[] {
+    return (this.#node as HearsayNode).stores().find(({ name }) => name === store)?.peers ?? []
+  }
+
+  #send(store: string, members: readonly string[], timeoutMs = TIMEOUT_MS): Promise<boolean> {
+    return Promise.any(members.map((member) => this.#request(member, store, timeoutMs))).then(
+      () => true,
+      () => false, // a member need not be an agent
+    )
+  }
+}
+
+/** Adds `node.invitations`. It is a plugin so that it can respond as soon as the node has joined. */
+export function storeInvitations(): Plugin<{ readonly invitations: StoreInvitations }> {
+  return { name: 'store-invitations', setup: (context) => ({ invitations: new StoreInvitations(context) }) }
+}
+
+/** Returns the invitations of a node that has the {@link storeInvitations} plugin. */
+export function invitationsOf(node: object): StoreInvitations {
+  return (node as { readonly invitations: StoreInvitations }).invitations
+}
