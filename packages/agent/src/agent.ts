@@ -95,9 +95,12 @@ export class Agent implements AsyncDisposable {
     })
     this.#stores = new AgentStores(node, options.dataDir, options.stores ?? {})
     this.#warnings = new RecentWarnings(node)
-    this.#services = new ServiceFeature(node, options, saved, log, (warning) => this.#warnings.add(warning))
-    this.#strongCatalog =
-      this.strongStore && new StrongCatalog(node, this.strongStore, log, (warning) => this.#warnings.add(warning))
+    const warn = (warning: NodeWarning): void => {
+      log.warn({ code: warning.code }, warning.message)
+      this.#warnings.add(warning)
+    }
+    this.#services = new ServiceFeature(node, options, saved, log, warn)
+    this.#strongCatalog = this.strongStore && new StrongCatalog(node, this.strongStore, warn)
     this.#handlers = this.#createHandlers()
     this.#readiness = new Readiness(node)
     const dnsSources = { catalog: node.catalog, nodeName: node.name, remote: remoteLookup(node, options.federation) }

@@ -1,7 +1,7 @@
 import { CliError, EXIT } from './exit-codes.ts'
 
 /** Collects the values of a repeatable option. */
-export function collect(value: string, previous: readonly string[]): readonly string[] {
+export function collect(value: string, previous: readonly string[] = []): readonly string[] {
   return [...previous, value]
 }
 

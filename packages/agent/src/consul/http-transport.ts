@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { isLoopback as isLoopbackIp, parseIp } from 'hearsay/internal/base'
 import { foreignHostProblem, foreignOriginProblem } from '../http/browser-guard.ts'
 import type { RequestTimer } from '../metrics/request-times.ts'
@@ -171,10 +172,7 @@ function discardBody(request: IncomingMessage): void {
 const compressed = new WeakMap<Uint8Array, Promise<Buffer>>()
 
 async function gzip(bytes: Uint8Array): Promise<Buffer> {
-  const zlib = await import('node:zlib')
-  return new Promise((resolve, reject) =>
-    zlib.gzip(bytes, (error, result) => (error ? reject(error) : resolve(result))),
-  )
+  return promisify((await import('node:zlib')).gzip)(bytes)
 }
 
 async function send(

@@ -78,7 +78,7 @@ export class StrongReader {
 }
 
 /** Returns a range inside a folder. */
-export function within(folder: string, range: StrongRange): StrongRange {
+function within(folder: string, range: StrongRange): StrongRange {
   return 'key' in range ? { key: folder + range.key } : { prefix: folder + range.prefix }
 }
 

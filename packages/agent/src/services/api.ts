@@ -1,6 +1,5 @@
+import type { Overrides } from 'hearsay'
 import type { HealthCheck, HealthStatus, Service } from 'hearsay/plugins'
-
-type Overrides<T> = { readonly [Key in keyof T]?: T[Key] | undefined }
 
 /** A health check. Set exactly one of `http`, `tcp`, `grpc`, `args`, `ttlMs`, and `aliasService` or `aliasNode`. */
 export interface CheckDefinition {

@@ -184,7 +184,7 @@ export function splitTarget(target: string): { host: string; port: number; path:
 }
 
 /** Applies Consul's rules for metadata. @throws {HearsayError} `ERR_BAD_OPTION` */
-export function checkMeta(meta: Readonly<Record<string, string>>, owner: 'Service' | 'Node'): void {
+function checkMeta(meta: Readonly<Record<string, string>>, owner: 'Service' | 'Node'): void {
   const pairs = Object.entries(meta)
   if (pairs.length > 64) reject(`Invalid ${owner} Meta: Node metadata cannot contain more than 64 key/value pairs`)
   for (const [key, value] of pairs) {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { isIPv6 } from 'node:net'
 import { join } from 'node:path'
-import type { Logger, NodeWarning } from 'hearsay'
+import type { Logger } from 'hearsay'
 import type { ConsulApi } from '../consul/consul-api.ts'
 import type { ConsulRoute } from '../consul/route.ts'
 import type { AgentNode, AgentOptions } from '../options.ts'
@@ -40,12 +40,8 @@ export class ServiceFeature {
     options: AgentOptions,
     saved: SavedServices,
     log: Logger,
-    record: (warning: NodeWarning) => void,
+    warn: RegistryContext['warn'],
   ) {
-    const warn = (warning: NodeWarning): void => {
-      log.warn({ code: warning.code }, warning.message)
-      record(warning)
-    }
     this.#node = node
     const confirmed = (): Promise<void> | undefined => this.writeThrough?.local()
     this.local = new AgentServices({ nodeName: node.name, catalog: node.catalog, options, saved, log, warn, confirmed })

@@ -1,4 +1,4 @@
-import type { Logger, NodeWarning } from 'hearsay'
+import type { NodeWarning } from 'hearsay'
 import { WarningRateLimiter } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
 import type { StrongStore } from 'hearsay/plugins'
@@ -26,14 +26,12 @@ export class StrongCatalog {
   #timer: NodeJS.Timeout | undefined
   #isSweeping = false
 
-  constructor(node: AgentNode, store: StrongStore, log: Logger, record: (warning: NodeWarning) => void) {
+  constructor(node: AgentNode, store: StrongStore, warn: (warning: NodeWarning) => void) {
     const limiter = new WarningRateLimiter(() => performance.now())
     this.#node = node
     this.#store = store
     this.#warn = (warning) => {
-      if (node.isClosed || !limiter.allows(warning)) return
-      log.warn({ code: warning.code }, warning.message)
-      record(warning)
+      if (!node.isClosed && limiter.allows(warning)) warn(warning)
     }
     this.#writer = new CatalogWriter(node, store, this.#warn)
     this.#reader = new CatalogReader(store, node.catalog.view.datacenter, this.#warn)

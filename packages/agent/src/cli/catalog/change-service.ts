@@ -26,15 +26,14 @@ const DEFAULT_INTERVAL_SECONDS = 10
 
 /** `hearsay service register`. */
 export function registerCommand(): Command {
-  const append = (value: string, earlier: readonly string[] = []): readonly string[] => collect(value, earlier)
   const command = new Command('register')
     .description('register a service instance with this agent, or replace it and its checks')
     .argument('[NAME]', 'the service')
     .option('--id <ID>', 'an id that is unique on this agent (default: NAME)')
     .option('--address <HOST>', "the instance's address (default: the agent's)")
     .option('--port <PORT>', "the instance's port", countUpTo(65_535))
-    .option('--tag <TAG>', 'a tag; repeatable', append)
-    .option('--meta <KEY=VALUE>', 'metadata; repeatable', append)
+    .option('--tag <TAG>', 'a tag; repeatable', collect)
+    .option('--meta <KEY=VALUE>', 'metadata; repeatable', collect)
     .option('--check-http <URL>', 'add a check that passes on a 2xx response')
     .option('--check-tcp <HOST:PORT>', 'add a check that passes if a connection is accepted')
     .option('--check-ttl <DURATION>', durationHelp('add a check that fails unless updated this often'), timerSeconds)

@@ -6,6 +6,7 @@ import { type ChangeFilter, changedResults, newEvents } from '../catalog/watch-r
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { followConsul, type FollowConsulOptions } from '../follow-consul.ts'
 import { examples } from '../help.ts'
+import { kvPath } from '../kv/kv-client.ts'
 import { countUpTo, durationHelp, timerMs, timerSeconds } from '../numbers.ts'
 import { untilInterrupted } from '../until-interrupted.ts'
 
@@ -35,7 +36,7 @@ export function watchCommand(): Command {
     watch.addCommand(examples(command, [`hearsay watch ${command.name()} ${example}`]))
   }
   const type = (name: string, description: string): Command => new Command(name).description(`watch ${description}`)
-  const kv = (key: string): Target => ({ path: `/v1/kv/${encodeURIComponent(key)}`, accept: [404] })
+  const kv = (key: string): Target => ({ path: kvPath(key), accept: [404] })
 
   const service = addInstanceFilters(type('service', 'the instances of a service').argument('<NAME>', 'the service'))
   add(service, 'web --passing -- ./reload.sh', (options, name) => ({

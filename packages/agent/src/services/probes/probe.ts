@@ -1,5 +1,6 @@
 import { lookup } from 'node:dns'
 import { isIP, type LookupFunction } from 'node:net'
+import { errorMessage } from 'hearsay/internal/base'
 import type { HealthStatus } from 'hearsay/plugins'
 import type { Check } from '../definitions.ts'
 
@@ -27,7 +28,7 @@ export function truncate(text: string, maxBytes: number): string {
 export function failure(what: string, error: unknown, signal: AbortSignal): CheckResult {
   const cause: unknown = signal.aborted ? signal.reason : error
   const errors: unknown[] = cause instanceof AggregateError ? cause.errors : [cause]
-  const reasons = errors.map((each) => (each instanceof Error ? each.message : String(each)))
+  const reasons = errors.map(errorMessage)
   return { status: 'critical', output: `${what}: ${reasons.join('; ')}` }
 }
 
