@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8'
 
-/** V8 flags for loading code, and their defaults. V8 reads these anew each time, so they can change while it runs. */
+/** V8 flags for loading code, and their defaults. V8 reads these on each use, so they can change while it runs. */
 const FLAGS = [
   ['--semi-space-growth-factor=1', '--semi-space-growth-factor=2'],
   ['--no-sparkplug', '--sparkplug'],

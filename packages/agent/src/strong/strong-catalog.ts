@@ -68,7 +68,7 @@ export class StrongCatalog {
     await this.#writer.leave(AbortSignal.timeout(LEAVE_TIMEOUT_MS)).catch((error: unknown) => {
       this.#warn({
         code: 'ERR_STRONG_STORE',
-        message: `cannot tell the strong store of the leave: ${errorMessage(error)}`,
+        message: `cannot record the leave in the strong store: ${errorMessage(error)}`,
       })
     })
   }

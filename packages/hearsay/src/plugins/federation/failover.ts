@@ -7,7 +7,7 @@ import type { Mirror } from './mirror.ts'
 import type { RemoteCatalogs } from './remote-catalogs.ts'
 
 /** How long failover waits for a datacenter's first copy before it looks further. */
-const PATIENCE_MS = 1500
+const FIRST_COPY_TIMEOUT_MS = 1500
 
 /** The state of a lookup. Without a `result`, it is too early to say anything. */
 export interface Lookup {
@@ -66,7 +66,7 @@ export function lookUp(
       continue
     } else {
       const error = mirror.hasFailed ? mirror.error : undefined
-      const isYoung = error === undefined && host.elapsed() - mirror.createdAt < PATIENCE_MS
+      const isYoung = error === undefined && host.elapsed() - mirror.createdAt < FIRST_COPY_TIMEOUT_MS
       if (mirror.state === 'syncing' && (datacenter !== undefined || isYoung)) {
         // Each step asks twice as many datacenters, so that the last one is reached in a few round trips.
         for (const next of names.slice(position + 1, 2 * position + 2)) mirrorOf(next)

@@ -12,7 +12,7 @@ const SKIP_MS = 6000
 /** The limits on this node's waiting requests to one datacenter. Long polls are bounded by the number of copies. */
 const MAX_CALLS = 2048
 const MAX_CALL_BYTES = 32 * 1024 * 1024
-const MAX_IDLE_LINKS = 4096
+const MAX_IDLE_PEERS = 4096
 
 /** The codes with which a gateway declines a request that has not run. */
 const REFUSALS = [
@@ -25,7 +25,7 @@ const REFUSALS = [
 /** The codes of rpc for a request that was not sent, or did not run. */
 const UNSENT = ['ERR_UNAVAILABLE', 'ERR_NO_SUCH_MEMBER', 'ERR_UNSUPPORTED', 'ERR_NO_HANDLER', 'ERR_BUSY']
 
-/** Options for {@link GatewayPool.call}. */
+/** Options for {@peer GatewayPool.call}. */
 export interface CallOptions {
   readonly timeoutMs: number
   readonly idempotent: boolean
@@ -46,7 +46,7 @@ export interface Reply {
 }
 
 /** What this node knows about one gateway. */
-interface Link {
+interface Peer {
   readonly name: string
   readonly calls: Set<AbortController>
   heardAt: number
@@ -61,7 +61,7 @@ export class GatewayPool {
   readonly #host: Host
   readonly #node: RpcApi & { readonly name: string }
   readonly #gatewaysOf: (datacenter: string) => readonly string[]
-  readonly #links = new Map<string, Link>()
+  readonly #peers = new Map<string, Peer>()
   readonly #loads = new Map<string, { calls: number; bytes: number }>()
 
   /** @param gatewaysOf - Returns the live gateways that lead to a datacenter, or throws the reason why there are none. */
@@ -76,7 +76,7 @@ export class GatewayPool {
   }
 
   get pending(): number {
-    return [...this.#links.values()].reduce((sum, { calls }) => sum + calls.size, 0)
+    return [...this.#peers.values()].reduce((sum, { calls }) => sum + calls.size, 0)
   }
 
   /** Tries each gateway at most once. @throws {HearsayError} The errors of `federation.request()`. */
@@ -99,13 +99,13 @@ export class GatewayPool {
   async #tryEach(datacenter: string, method: string, payload: Uint8Array, options: CallOptions): Promise<Reply> {
     const deadline = this.#host.now() + options.timeoutMs
     let failure = new HearsayError('ERR_UNAVAILABLE', `no gateway to datacenter "${datacenter}" is responding`)
-    for (const link of this.#ordered(datacenter, options)) {
-      if (link.failedAt !== undefined && this.#host.now() - link.failedAt < SKIP_MS) {
-        void this.#ping(link)
+    for (const peer of this.#ordered(datacenter, options)) {
+      if (peer.failedAt !== undefined && this.#host.now() - peer.failedAt < SKIP_MS) {
+        void this.#ping(peer)
         continue
       }
       try {
-        return await this.#send(link, method, payload, { ...options, timeoutMs: deadline - this.#host.now() })
+        return await this.#send(peer, method, payload, { ...options, timeoutMs: deadline - this.#host.now() })
       } catch (error) {
         const { code } = error as HearsayError
         const isRefusal = REFUSALS.some((refusal) => refusal === code)
@@ -118,86 +118,86 @@ export class GatewayPool {
   }
 
   /** Spreads the callers over the gateways, and keeps each caller with the same one. */
-  #ordered(datacenter: string, { prefer = this.#node.name, avoid }: CallOptions): Link[] {
-    const rank = ({ name, failedAt }: Link): number =>
+  #ordered(datacenter: string, { prefer = this.#node.name, avoid }: CallOptions): Peer[] {
+    const rank = ({ name, failedAt }: Peer): number =>
       failedAt !== undefined ? 3 : name === avoid ? 2 : name === prefer ? 0 : 1
-    const hash = ({ name }: Link): number => hashText(`${name}/${this.#node.name}`)
-    if (this.#links.size > MAX_IDLE_LINKS)
-      for (const [name, { calls }] of this.#links) if (calls.size === 0) this.#links.delete(name)
-    const links = this.#gatewaysOf(datacenter).map((name) => {
-      const link = this.#links.get(name) ?? {
+    const hash = ({ name }: Peer): number => hashText(`${name}/${this.#node.name}`)
+    if (this.#peers.size > MAX_IDLE_PEERS)
+      for (const [name, { calls }] of this.#peers) if (calls.size === 0) this.#peers.delete(name)
+    const peers = this.#gatewaysOf(datacenter).map((name) => {
+      const peer = this.#peers.get(name) ?? {
         name,
         calls: new Set(),
         heardAt: -Infinity,
         failedAt: undefined,
         ping: undefined,
       }
-      this.#links.set(name, link)
-      return link
+      this.#peers.set(name, peer)
+      return peer
     })
-    return links.sort((a, b) => rank(a) - rank(b) || hash(a) - hash(b))
+    return peers.sort((a, b) => rank(a) - rank(b) || hash(a) - hash(b))
   }
 
-  async #send(link: Link, method: string, payload: Uint8Array, options: CallOptions): Promise<Reply> {
+  async #send(peer: Peer, method: string, payload: Uint8Array, options: CallOptions): Promise<Reply> {
     const { signal, waitMs = 0, idempotent } = options
     const controller = new AbortController()
     const stop = (code: HearsayErrorCode, message: string): void => controller.abort(new HearsayError(code, message))
     const onAbort = (): void => stop('ERR_ABORTED', 'the request was aborted')
     const watch = (): void => {
-      void this.#ping(link)
+      void this.#ping(peer)
       cancelWatch = this.#host.schedule(SILENCE_MS, watch)
     }
     let cancelWatch = this.#host.schedule(Math.ceil(waitMs) + SILENCE_MS, watch)
     const timeoutMs = Math.max(1, Math.ceil(options.timeoutMs))
     const cancelTimeout = this.#host.schedule(timeoutMs, () =>
-      stop('ERR_TIMEOUT', `gateway ${link.name} did not respond in time; the request may or may not have run`),
+      stop('ERR_TIMEOUT', `gateway ${peer.name} did not respond in time; the request may or may not have run`),
     )
     if (signal?.aborted === true) onAbort()
     signal?.addEventListener('abort', onAbort)
-    link.calls.add(controller)
+    peer.calls.add(controller)
     let isSent = false
     try {
-      // A write that reaches a frozen gateway cannot be sent to another one, so it follows a sign of life.
-      if (!idempotent) await Promise.race([this.#ping(link), aborted(controller.signal)])
+      // A write that reaches a frozen gateway cannot be sent to another one, so it waits for a ping.
+      if (!idempotent) await Promise.race([this.#ping(peer), aborted(controller.signal)])
       controller.signal.throwIfAborted()
       isSent = true
       const sentAt = this.#host.elapsed()
       const limits = { signal: controller.signal, timeoutMs: Math.min(timeoutMs + SILENCE_MS, 0x7fffffff) }
-      const response = await this.#node.request(link.name, method, payload, limits)
-      this.#onHeard(link)
-      return { payload: response, gateway: link.name, sentAt }
+      const response = await this.#node.request(peer.name, method, payload, limits)
+      this.#onHeard(peer)
+      return { payload: response, gateway: peer.name, sentAt }
     } catch (error) {
-      if (error instanceof RemoteError) this.#onHeard(link)
-      throw toFailure(controller.signal.aborted ? controller.signal.reason : error, link.name, isSent)
+      if (error instanceof RemoteError) this.#onHeard(peer)
+      throw toFailure(controller.signal.aborted ? controller.signal.reason : error, peer.name, isSent)
     } finally {
       cancelWatch()
       cancelTimeout()
       signal?.removeEventListener('abort', onAbort)
-      link.calls.delete(controller)
+      peer.calls.delete(controller)
     }
   }
 
   /** Interrupts the calls to a gateway if it has been silent and does not answer a ping. */
-  #ping(link: Link): Promise<void> | undefined {
-    if (this.#host.now() - link.heardAt < SILENCE_MS) return undefined
-    link.ping ??= this.#node
-      .request(link.name, METHODS.ping, '', { timeoutMs: PING_TIMEOUT_MS })
+  #ping(peer: Peer): Promise<void> | undefined {
+    if (this.#host.now() - peer.heardAt < SILENCE_MS) return undefined
+    peer.ping ??= this.#node
+      .request(peer.name, METHODS.ping, '', { timeoutMs: PING_TIMEOUT_MS })
       .then(
-        () => this.#onHeard(link),
+        () => this.#onHeard(peer),
         (error: HearsayError) => {
-          if (error.code !== 'ERR_TIMEOUT' || this.#host.now() - link.heardAt < PING_TIMEOUT_MS) return
-          if (link.failedAt === undefined) this.failures++
-          link.failedAt = this.#host.now()
-          for (const call of link.calls) call.abort(new HearsayError('ERR_MEMBER_LOST', 'it has stopped responding'))
+          if (error.code !== 'ERR_TIMEOUT' || this.#host.now() - peer.heardAt < PING_TIMEOUT_MS) return
+          if (peer.failedAt === undefined) this.failures++
+          peer.failedAt = this.#host.now()
+          for (const call of peer.calls) call.abort(new HearsayError('ERR_MEMBER_LOST', 'it has stopped responding'))
         },
       )
-      .finally(() => (link.ping = undefined))
-    return link.ping
+      .finally(() => (peer.ping = undefined))
+    return peer.ping
   }
 
-  #onHeard(link: Link): void {
-    link.heardAt = this.#host.now()
-    link.failedAt = undefined
+  #onHeard(peer: Peer): void {
+    peer.heardAt = this.#host.now()
+    peer.failedAt = undefined
   }
 }
 
