@@ -6,8 +6,8 @@ import { type Plugin, type PluginContext, rpc } from 'hearsay/plugins'
 const METHOD = 'hearsay.agent.open-store'
 const INTERVAL_MS = 2000
 const FANOUT = 8
-/** The invited agent may still be starting, and may wait for the store's first sync. */
-const TIMEOUT_MS = 8000
+/** An agent that needs longer still opens the store. */
+const TIMEOUT_MS = 2000
 
 /**
  * Opens a store on all agents once one agent uses it, so that its records outlive each agent, and an unused store costs
@@ -15,7 +15,7 @@ const TIMEOUT_MS = 8000
  */
 export class StoreInvitations {
   readonly #node: PluginContext['node']
-  readonly #request: (member: string, store: string, timeoutMs: number) => Promise<unknown>
+  readonly #request: (member: string, store: string) => Promise<unknown>
   readonly #openers = new Map<string, () => Promise<unknown>>()
   readonly #spreading = new Set<string>()
   #onStart = (): void => {}
@@ -25,7 +25,7 @@ export class StoreInvitations {
     const calls = context.use(rpc())
     const started = new Promise<void>((resolve) => (this.#onStart = resolve))
     this.#node = context.node
-    this.#request = (member, store, timeoutMs) => calls.request(member, METHOD, store, { timeoutMs })
+    this.#request = (member, store) => calls.request(member, METHOD, store, { timeoutMs: TIMEOUT_MS })
     calls.handle(METHOD, async (payload) => {
       await started
       const open = this.#openers.get(Buffer.from(payload).toString())
@@ -61,11 +61,11 @@ export class StoreInvitations {
   }
 
   /** Invites random members that are not known to have the store open. Resolves to whether one accepted. */
-  invite(store: string, count: number = FANOUT, timeoutMs?: number): Promise<boolean> {
+  invite(store: string, count: number = FANOUT): Promise<boolean> {
     const peers = new Set([this.#node.name, ...this.peers(store)])
     const others = this.#node.members().filter(({ name, status }) => status === 'alive' && !peers.has(name))
     const names = sampleItems(others, count, () => randomInt(2 ** 32)).map(({ name }) => name)
-    return this.#send(store, names, timeoutMs)
+    return this.#send(store, names)
   }
 
   /** Returns the members that are known to have the store open. */
@@ -73,8 +73,8 @@ export class StoreInvitations {
     return (this.#node as HearsayNode).stores().find(({ name }) => name === store)?.peers ?? []
   }
 
-  #send(store: string, members: readonly string[], timeoutMs = TIMEOUT_MS): Promise<boolean> {
-    return Promise.any(members.map((member) => this.#request(member, store, timeoutMs))).then(
+  #send(store: string, members: readonly string[]): Promise<boolean> {
+    return Promise.any(members.map((member) => this.#request(member, store))).then(
       () => true,
       () => false, // a member need not be an agent
     )

@@ -60,7 +60,7 @@ export class ExternalNodes {
     })
     if (planWrites(store, name, edit).writes.length === 0) return // without making other agents open the store
     const invitations = invitationsOf(this.#node)
-    const hasPeer = invitations.peers(STORE).length > 0 || (await invitations.invite(STORE, undefined, PEER_TIMEOUT_MS))
+    const hasPeer = invitations.peers(STORE).length > 0 || (await invitations.invite(STORE))
     const { parts, writes } = planWrites(store, name, edit)
     this.#list(name, parts) // validates
     try {

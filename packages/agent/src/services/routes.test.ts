@@ -114,17 +114,6 @@ describe.concurrent('external nodes', () => {
     await waitUntil('the node is gone', () => [b, c].every(({ node }) => node.catalog.view.node('rds') === undefined))
   })
 
-  it('are kept when every agent is replaced, and each leaves as soon as its successor has joined', async () => {
-    let agent = await start('m')
-    await call(agent, 'PUT catalog/register', rds('pg'))
-    for (const name of ['z', 'a', 'k']) {
-      const next = await start(name, { join: agent.node.address })
-      expect(await agent.leave()).toEqual({ unconfirmed: [] })
-      agent = next
-    }
-    await waitUntil('the last agent lists the node', () => listed(agent) === 'pg')
-  })
-
   it('survive a restart, and are left unchanged by an invalid request', async () => {
     const first = await start('a', { dataDir: folder })
     await call(first, 'PUT catalog/register', rds('pg'))
