@@ -24,7 +24,7 @@ export { SHARD_COUNT, shardOf } from './protocols/sharding/placement.ts'
 export { ownEntries } from './plugins/catalog/catalog.ts'
 export { decodeRecord } from './plugins/catalog/entries.ts'
 export { withSerfHealth } from './plugins/catalog/listing.ts'
-export { toNode, toService, worstStatus } from './plugins/catalog/records.ts'
+export { toNode, toService } from './plugins/catalog/records.ts'
 export { selectInstances } from './plugins/catalog/select.ts'
 export { CatalogTable } from './plugins/catalog/table.ts'
 

@@ -1,5 +1,5 @@
-import type { Datacenter, FederationStats } from 'hearsay/plugins'
-import type { MetricFamily } from '../metrics/family.ts'
+import type { Datacenter } from 'hearsay/plugins'
+import { type MetricFamily, unlabeled } from '../metrics/family.ts'
 
 /** The metrics of federation. Those by datacenter have values only on gateways. */
 export const FEDERATION_FAMILIES: readonly MetricFamily[] = [
@@ -13,9 +13,24 @@ export const FEDERATION_FAMILIES: readonly MetricFamily[] = [
   ),
   byDatacenter('rtt_seconds', 'Round-trip time to a datacenter.', ({ rttMs }) => rttMs && rttMs / 1000),
   byDatacenter('gateways', 'Live gateways of a datacenter.', ({ gateways }) => gateways.length),
-  unlabeled('gauge', 'copies', 'Copies of other datacenters’ services that are kept up to date.', 'copies'),
-  unlabeled('gauge', 'pending_calls', 'Requests and long polls that wait for a gateway.', 'pending'),
-  unlabeled('counter', 'gateway_failures_total', 'Times that a gateway stopped responding.', 'gatewayFailures'),
+  unlabeled(
+    'gauge',
+    'federation_copies',
+    'Copies of other datacenters’ services that are kept up to date.',
+    (stats) => stats.federation?.copies ?? 0,
+  ),
+  unlabeled(
+    'gauge',
+    'federation_pending_calls',
+    'Requests and long polls that wait for a gateway.',
+    (stats) => stats.federation?.pending ?? 0,
+  ),
+  unlabeled(
+    'counter',
+    'federation_gateway_failures_total',
+    'Times that a gateway stopped responding.',
+    (stats) => stats.federation?.gatewayFailures ?? 0,
+  ),
 ]
 
 function byDatacenter(
@@ -29,13 +44,4 @@ function byDatacenter(
       return value === undefined ? [] : [[{ datacenter: datacenter.name }, value]]
     })
   return { name: `hearsay_federation_${name}`, help, type: 'gauge', read }
-}
-
-function unlabeled(
-  type: MetricFamily['type'],
-  name: string,
-  help: string,
-  field: Exclude<keyof FederationStats, 'datacenters'>,
-): MetricFamily {
-  return { name: `hearsay_federation_${name}`, help, type, read: ({ stats }) => [[{}, stats.federation?.[field] ?? 0]] }
 }

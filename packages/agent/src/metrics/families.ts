@@ -1,6 +1,6 @@
-import type { BroadcastStats, MemberStatus, MessageTotals, NodeStats } from 'hearsay'
+import type { BroadcastStats, MemberStatus, MessageTotals } from 'hearsay'
 import { FEDERATION_FAMILIES } from '../federation/metrics.ts'
-import type { MetricFamily, Labels, MetricsSnapshot, HistogramFamily } from './family.ts'
+import { type HistogramFamily, type Labels, type MetricFamily, unlabeled } from './family.ts'
 import { viewDigest } from './view-digest.ts'
 
 const STATUSES: readonly MemberStatus[] = ['alive', 'suspect', 'leaving', 'left', 'failed']
@@ -195,16 +195,6 @@ function gauge(name: string, help: string, read: MetricFamily['read']): MetricFa
 
 function counter(name: string, help: string, read: MetricFamily['read']): MetricFamily {
   return { name: `hearsay_${name}`, help, type: 'counter', read }
-}
-
-/** Defines an unlabeled metric from a node statistic. */
-function unlabeled(
-  type: MetricFamily['type'],
-  name: string,
-  help: string,
-  value: (stats: NodeStats) => number,
-): MetricFamily {
-  return { name: `hearsay_${name}`, help, type, read: ({ stats }: MetricsSnapshot) => [[{}, value(stats)]] }
 }
 
 function topicCounter(name: string, help: string, value: (stats: BroadcastStats) => number): MetricFamily {

@@ -38,3 +38,13 @@ export interface HistogramFamily {
   readonly help: string
   readonly read: (snapshot: MetricsSnapshot) => readonly (readonly [labels: Labels, times: DurationStats])[]
 }
+
+/** Defines an unlabeled metric from a node statistic. */
+export function unlabeled(
+  type: MetricFamily['type'],
+  name: string,
+  help: string,
+  value: (stats: MetricsSnapshot['stats']) => number,
+): MetricFamily {
+  return { name: `hearsay_${name}`, help, type, read: ({ stats }) => [[{}, value(stats)]] }
+}

@@ -8,6 +8,7 @@ import { RemoteError, rpc } from '../rpc/index.ts'
 import type { Context } from '../shared/context.ts'
 import { payloadBytes } from '../shared/payload.ts'
 import { checkName, checkText } from '../shared/validation.ts'
+import { Waiters } from '../shared/waiters.ts'
 import type {
   DatacenterImport,
   Federation,
@@ -102,28 +103,19 @@ function lookups(context: Context, catalog: Catalog, remote: RemoteCatalogs): Om
     signal: AbortSignal | undefined,
     read: () => T | undefined,
   ): Promise<T> {
-    context.assertOpen()
-    const known = signal?.aborted === true ? undefined : read()
-    if (known !== undefined) return known
-    const attempt = (): (() => T) | undefined => {
-      try {
-        const value = read()
-        return value === undefined ? undefined : () => value
-      } catch (error) {
-        return () => {
-          throw error
-        }
-      }
+    const changes = new Waiters(host)
+    const deadline = host.now() + timeoutMs
+    for (;;) {
+      context.assertOpen()
+      if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'the lookup was aborted')
+      const value = read()
+      if (value !== undefined) return value
+      if (host.now() >= deadline)
+        throw new HearsayError('ERR_UNAVAILABLE', `service "${service}" could not be looked up within ${timeoutMs} ms`)
+      const unsubscribe = remote.subscribe(service, () => changes.notify())
+      await changes.next({ timeoutMs: deadline - host.now(), signal })
+      unsubscribe()
     }
-    const results = follow(service, signal, attempt, () => [])
-    const cancel = host.schedule(Math.ceil(timeoutMs), () => void results.return?.())
-    const next = await results.next()
-    cancel()
-    void results.return?.()
-    if (next.done !== true) return next.value()
-    context.assertOpen()
-    if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'the lookup was aborted')
-    throw new HearsayError('ERR_UNAVAILABLE', `service "${service}" could not be looked up within ${timeoutMs} ms`)
   }
 
   function importOf(name: string, isExpiredAtGateway: boolean): DatacenterImport {
