@@ -3,7 +3,7 @@ import type { NodeDescription, Service } from './api.ts'
 import { toNode, toService } from './records.ts'
 
 /** The longest restart grace period, in milliseconds. */
-export const MAX_GRACE_MS = 3_600_000
+const MAX_GRACE_MS = 3_600_000
 
 /** How a member wants its entries to be treated when it restarts. */
 export interface RestartPolicy {

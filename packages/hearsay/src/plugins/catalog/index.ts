@@ -8,6 +8,7 @@ import type { CatalogApi, CatalogOptions, CatalogStats } from './api.ts'
 import { NodeCatalog } from './catalog.ts'
 import { checkGrace } from './entries.ts'
 import { Listing } from './listing.ts'
+import { DATACENTER_NAME } from './records.ts'
 
 export type * from './api.ts'
 
@@ -24,7 +25,7 @@ export type * from './api.ts'
 export function catalog(options: CatalogOptions = {}): Plugin<CatalogApi, never, { readonly catalog: CatalogStats }> {
   checkOptionTypes(options, { datacenter: ['string'], restartGraceMs: ['number'] })
   const { datacenter = 'dc1', restartGraceMs = 15_000 } = options
-  if (!/^[a-z\d_-]{1,63}$/.test(datacenter))
+  if (!DATACENTER_NAME.test(datacenter))
     throw badOption(`datacenter is "${datacenter}", but must be 1 to 63 lowercase letters, digits, "-" and "_"`)
   const graceMs = checkGrace(restartGraceMs)
   return {

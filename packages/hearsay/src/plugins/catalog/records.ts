@@ -18,6 +18,9 @@ const MAX_NAME_BYTES = 255
 const MAX_TEXT_BYTES = 4096
 const MAX_PAIRS = 64
 
+/** The valid names of datacenters. */
+export const DATACENTER_NAME: RegExp = /^[a-z0-9_-]{1,63}$/
+
 /** Returns the worst status of some checks, or `passing` if there are none. */
 export function worstStatus(checks: readonly { readonly status: HealthStatus }[]): HealthStatus {
   return STATUSES.findLast((status) => checks.some((check) => check.status === status)) ?? 'passing'

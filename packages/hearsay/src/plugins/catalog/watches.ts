@@ -1,3 +1,4 @@
+import { KeyedListeners } from '../../base/keyed-listeners.ts'
 import type { CatalogResource, CatalogView, ServiceInstance } from './api.ts'
 
 type Instances = readonly ServiceInstance[]
@@ -5,14 +6,14 @@ type Instances = readonly ServiceInstance[]
 /** The iterators of `catalog.watch()`. They buffer nothing: each reads the catalog when its consumer asks. */
 export class Watches {
   /** The functions that wake the iterators that are waiting for a change. */
-  readonly #waiting = new Map<CatalogResource, Set<() => void>>()
+  readonly #waiting = new KeyedListeners<CatalogResource>()
   #isReady = false
   #isClosed = false
 
   /** @param ready - Resolves when the view is complete. */
   constructor(view: CatalogView, ready: Promise<void>) {
-    view.subscribe((changed) => this.#wake(changed))
-    void ready.then(() => (this.#isReady = true)).then(() => this.#wake(this.#waiting.keys()))
+    view.subscribe((changed) => changed.forEach((resource) => this.#waiting.notify(resource)))
+    void ready.then(() => (this.#isReady = true)).then(() => this.#waiting.notifyAll())
   }
 
   /** Yields the result of `select` whenever it has other instances than the last one. */
@@ -39,26 +40,19 @@ export class Watches {
 
   close(): void {
     this.#isClosed = true
-    this.#wake(this.#waiting.keys())
+    this.#waiting.notifyAll()
   }
 
   #nextChange(resource: CatalogResource, signals: readonly AbortSignal[]): Promise<void> {
-    const waiting = this.#waiting.get(resource) ?? new Set()
-    this.#waiting.set(resource, waiting)
     return new Promise((resolve) => {
       const wake = (): void => {
-        waiting.delete(wake)
-        if (waiting.size === 0) this.#waiting.delete(resource)
+        unsubscribe()
         for (const signal of signals) signal.removeEventListener('abort', wake)
         resolve()
       }
-      waiting.add(wake)
+      const unsubscribe = this.#waiting.add(resource, wake)
       for (const signal of signals) signal.addEventListener('abort', wake)
     })
-  }
-
-  #wake(resources: Iterable<CatalogResource>): void {
-    for (const resource of resources) for (const wake of this.#waiting.get(resource) ?? []) wake()
   }
 }
 

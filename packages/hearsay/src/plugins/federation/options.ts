@@ -1,11 +1,9 @@
 import { badOption, checkString } from '../../base/errors.ts'
 import { checkDelay, checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
+import { DATACENTER_NAME } from '../catalog/records.ts'
 import { checkText } from '../shared/validation.ts'
 import type { FederatedQuery, FederationCallOptions, FederationOptions } from './api.ts'
 import type { Timing } from './mirror.ts'
-
-/** The valid names of datacenters. */
-export const DATACENTER_NAME: RegExp = /^[a-z0-9_-]{1,63}$/
 
 /** The types of {@link FederationCallOptions}. */
 export const CALL_TYPES: OptionTypes<FederationCallOptions> = { timeoutMs: ['number'], signal: ['object'] }

@@ -1,7 +1,7 @@
 import { HearsayError } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
+import { DATACENTER_NAME } from '../catalog/records.ts'
 import type { WanNode } from './api.ts'
-import { DATACENTER_NAME } from './options.ts'
 import { MAX_DATACENTERS } from './wire.ts'
 
 const ROLE = 'gateway'
