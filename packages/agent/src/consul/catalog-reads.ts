@@ -8,7 +8,7 @@ import { isConsistentRead } from './query.ts'
 import { CachedJson } from './response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse } from './route.ts'
 
-/** What a response depends on. `all` is the whole catalog. */
+/** The resource that a response depends on. `all` is the whole catalog. */
 export type Dependency = CatalogResource | 'all'
 
 /** Returns the copy of the catalog from which a request is answered. */

@@ -10,7 +10,7 @@ import { responseBody } from './response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute, type Permissions } from './route.ts'
 import { checkBodySize, type ConsulRouter, errorResponse, queryOf, type RouteMatch, routeOf } from './router.ts'
 
-/** Decides who may do what. */
+/** Authorizes requests. */
 export interface Authorizer {
   /** The host names under which clients without a token may reach the agent. */
   hosts(): readonly string[]

@@ -14,7 +14,7 @@ export interface ConsulTarget {
   leave(): Promise<unknown>
 }
 
-/** What the routes learn from the agent's optional features. Each feature replaces its functions. */
+/** The data that the agent's optional features supply to the routes. Each feature replaces its functions. */
 export interface ConsulContext {
   readonly blocking: BlockingQueries
   /** The answers of `/v1/status`, from a strong store. */

@@ -8,7 +8,7 @@ export interface ServiceName {
   readonly datacenter: string | undefined
 }
 
-/** What a domain name stands for. */
+/** The meaning of a domain name. */
 export type ParsedName =
   | ServiceName
   | { readonly kind: 'node'; readonly node: string; readonly datacenter: string | undefined }

@@ -12,7 +12,7 @@ export interface Resolution extends Answer {
   readonly omitted?: Selection['omitted']
 }
 
-/** What a {@link Resolver} answers from. */
+/** The data sources of a {@link Resolver}. */
 export interface ResolverSources {
   readonly catalog: Pick<Catalog, 'isReady' | 'view'>
   /** The name of this node, which is the zone's name server. */

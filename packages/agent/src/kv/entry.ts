@@ -1,6 +1,6 @@
 import type { StrongRange } from 'hearsay/plugins'
 
-/** What is stored under a key. */
+/** A key's value and its metadata. */
 export interface KvValue {
   readonly value: Buffer
   /** An unsigned 64-bit number for the client's own use. */

@@ -6,14 +6,14 @@ import type { SessionMonitor } from './session-monitor.ts'
 import type { Sessions } from './sessions.ts'
 import type { StrongKv } from './strong-kv.ts'
 
-/** What an agent with a strong store has. */
+/** The components that need a strong store. */
 export interface StrongParts {
   readonly kv: StrongKv
   readonly sessions: Sessions
   readonly monitor: SessionMonitor
 }
 
-/** What the KV, session and transaction routes use. */
+/** The dependencies of the KV, session and transaction routes. */
 export interface KvTarget {
   readonly agentName: string
   readonly blocking: BlockingQueries

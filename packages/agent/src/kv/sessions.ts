@@ -8,7 +8,7 @@ import { retryConflicts } from './retry.ts'
 import { shareReads } from './shared-reads.ts'
 import { FOLDERS, MAX_OPERATIONS, readAll, StrongReader } from './strong-reader.ts'
 
-/** What a session is created with. */
+/** The settings of a new session. */
 export interface SessionSettings {
   readonly name: string
   readonly node: string
@@ -150,7 +150,7 @@ export class Sessions implements Watchable<Session> {
     }
   }
 
-  /** A lock is released in the transaction that starts its delay, so nobody can take it in between. */
+  /** A lock is released in the transaction that starts its delay, so no client can take it in between. */
   async #tryRelease({ id, behavior, delayMs }: ReleaseRules, keys: readonly string[]): Promise<true | undefined> {
     const { entries } = await readAll(
       this.#store,

@@ -10,7 +10,7 @@ import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
 import { ProbeScheduler } from './probes/scheduler.ts'
 import { type CheckHost, RunningCheck, type SavedState } from './running-check.ts'
 
-/** What a {@link Registry} needs from its agent. */
+/** The dependencies of a {@link Registry}. */
 export interface RegistryContext {
   readonly nodeName: string
   readonly catalog: Catalog

@@ -12,7 +12,7 @@ export interface SavedState extends CheckResult {
   readonly expiresAt?: number | undefined
 }
 
-/** What a running check needs from its registry. */
+/** The parts of the registry that a running check uses. */
 export interface CheckHost {
   readonly nodeName: string
   readonly catalog: Catalog

@@ -11,7 +11,7 @@ const MAX_BATCH_OPERATIONS = 120
 const MAX_BATCH_BYTES = 786_432
 const RETRY_MS = 500
 
-/** What the store holds for this agent. It is known only while every write has succeeded. */
+/** This agent's entries in the store. They are known only while every write has succeeded. */
 interface Stored {
   readonly entries: Map<string, string>
   /** The `modRevision` of the presence key. A write whose outcome was unknown cannot apply after a later one. */

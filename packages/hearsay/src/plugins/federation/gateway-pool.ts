@@ -45,7 +45,7 @@ export interface Reply {
   readonly sentAt: number
 }
 
-/** What this node knows about one gateway. */
+/** The state of one gateway, as this node sees it. */
 interface Peer {
   readonly name: string
   readonly calls: Set<AbortController>

@@ -23,7 +23,7 @@ export interface Timing {
   readonly waitMs: number
 }
 
-/** What the mirrors of one pool share. */
+/** The dependencies that the mirrors of one pool share. */
 export interface MirrorContext {
   readonly host: Host
   readonly pool: GatewayPool

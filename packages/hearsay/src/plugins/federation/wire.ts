@@ -36,7 +36,7 @@ export interface Cursor {
   readonly base: number
 }
 
-/** What the calling gateway remembers of the called datacenter, from which a gateway can tell that it has restarted. */
+/** The caller's record of the called datacenter, from which a gateway can detect that it has restarted. */
 export interface History {
   readonly knownForMs: number
   readonly hadPeers: boolean
