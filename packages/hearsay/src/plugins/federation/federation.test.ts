@@ -237,6 +237,58 @@ describe('a gateway that restarts', () => {
     expect(new Set(sizes.slice(sizes.indexOf(1)))).toEqual(new Set([1]))
   })
 
+  /** Restarts both gateways of `far` with each other as seeds, while the member that has its services is unreachable. */
+  async function restartBoth() {
+    const { net, asker, far } = await start({ far: 2 })
+    far.member.catalog.register({ name: 'replicated', replicate: true })
+    far.member.catalog.register({ name: 'fetched' })
+    await net.advance(1000)
+    const watches = [collect(asker.watch('replicated')), collect(asker.watch('fetched'))]
+    await net.advance(3000)
+    for (const { lan, wan } of far.gateways) for (const node of [lan, wan]) net.crash(node)
+    await net.advance(8000)
+    const heal = net.partition(
+      far.gateways.map(({ lan }) => lan),
+      [far.member],
+    )
+    const seeds = far.gateways.map(({ lan }) => lan.name)
+    for (const gateway of far.gateways) {
+      await far.restart(gateway, seeds)
+      gateway.lan.federation.handle('count', () => String(gateway.lan.catalog.view.instances('fetched').length))
+    }
+    const count = () => net.settle(asker.request('far', 'count').then(decodeText, ({ code }) => code))
+    await net.advance(15_000)
+    return { net, far, watches, heal, count }
+  }
+
+  test('gateways that find only each other serve nothing until an earlier member is back', async () => {
+    const { net, far, watches, heal, count } = await restartBoth()
+    expect(far.gateways.map(({ lan }) => lan.stats().liveMembers)).toEqual([2, 2])
+    expect(await count()).toBe('ERR_NOT_CAUGHT_UP')
+    heal()
+    await net.settle(far.member.join(far.gateways[0].lan.address))
+    await net.advance(5000)
+    expect(await count()).toBe('1')
+    expect(new Set(watches.flat().map(summary))).toEqual(new Set(['far:replicated', 'far:fetched']))
+  })
+
+  test('gateways that no earlier member finds serve what they have after 45 seconds', async () => {
+    const { net, watches, count } = await restartBoth()
+    await net.advance(25_000)
+    expect(watches.map((seen) => summary(seen.at(-1)))).toEqual(['far:replicated', 'far:fetched'])
+    await net.until(() => watches.every((seen) => seen.at(-1)?.instances.length === 0), 10_000, 100)
+    expect(await count()).toBe('0')
+  })
+
+  test('a gateway that joins an earlier member serves at once', async () => {
+    const { net, asker, far } = await start()
+    await net.advance(5000)
+    await far.restart(far.gateways[0])
+    far.gateways[0].lan.federation.handle('echo', (payload) => payload)
+    await net.advance(1500)
+    expect(decodeText(await net.settle(asker.request('far', 'echo', 'hello')))).toBe('hello')
+  })
+
   test('a graceful leave does not wait for long polls, and imports outlive it', async () => {
     const { net, asker, home, far } = await start()
     far.member.catalog.register({ name: 'api', replicate: true })

@@ -11,7 +11,7 @@ import { Mirror, type MirrorContext, type Timing } from './mirror.ts'
 import { ScopeCache } from './scope-cache.ts'
 import { ServingGuard } from './serving.ts'
 import { WanDirectory } from './wan-directory.ts'
-import { CALL, DATACENTERS, GATEWAY_SERVICE, type History, METHODS, OUTCOME, PULL, PULLED, type Scope } from './wire.ts'
+import { CALL, DATACENTERS, GATEWAY_SERVICE, METHODS, OUTCOME, PULL, PULLED, type Scope } from './wire.ts'
 
 const TICK_MS = 1000
 /** How long a poll waits for the gateway's own first copy, before the caller tries another gateway. */
@@ -53,7 +53,7 @@ export class Gateway {
     this.#feeds = new ScopeCache(host)
     this.mirrors = new ScopeCache(host)
     this.pool = new GatewayPool(host, wan, (datacenter) => this.#directory.gatewaysOf(datacenter))
-    this.#mirrorContext = { host, timing, pool: this.pool, historyOf: (name) => this.#historyOf(name) }
+    this.#mirrorContext = { host, timing, pool: this.pool, witnessesOf: (name) => this.#replicated(name).witnesses }
   }
 
   start(lan: RpcApi): void {
@@ -141,11 +141,6 @@ export class Gateway {
     return this.#mirror({ datacenter, service: '', isReplicated: true })
   }
 
-  #historyOf(datacenter: string): History {
-    const { createdAt, hasPeers } = this.#replicated(datacenter)
-    return { knownForMs: this.#context.host.elapsed() - createdAt, hadPeers: hasPeers }
-  }
-
   /** Returns whether a request is for this datacenter. The WAN pool may ask for no other. */
   #isLocal(datacenter: string, isFromWan: boolean): boolean {
     if (this.#isStopped) throw new HearsayError('ERR_UNAVAILABLE', `gateway ${this.#context.node.name} is stopping`)
@@ -170,7 +165,7 @@ export class Gateway {
 
   #pull(payload: Uint8Array, callerSignal: AbortSignal, isFromWan: boolean): Promise<Uint8Array> {
     const { host, timing } = this.#mirrorContext
-    const { scope, cursor, waitMs, history, ageMs: callerAgeMs = Infinity } = PULL.decode(payload)
+    const { scope, cursor, waitMs, witnesses, ageMs: callerAgeMs = Infinity } = PULL.decode(payload)
     const receivedAt = host.elapsed()
     const remaining = (ms: number): number => receivedAt + ms - host.elapsed()
     return this.#interruptibly(callerSignal, async (signal) => {
@@ -178,7 +173,7 @@ export class Gateway {
       for (;;) {
         const mirror = this.#isLocal(scope.datacenter, isFromWan) ? undefined : this.#mirrorFor(scope)
         signal.throwIfAborted()
-        if (mirror === undefined) this.#guard.check(history)
+        if (mirror === undefined) this.#guard.check(witnesses)
         else if (!mirror.isUsable) {
           if (mirror.hasFailed || remaining(SYNC_WAIT_MS) <= 0) throw noCopy(mirror)
           await mirror.polled.next({ timeoutMs: remaining(SYNC_WAIT_MS), signal })
@@ -190,8 +185,10 @@ export class Gateway {
           throw new HearsayError('ERR_UNAVAILABLE', `the gateways have lost contact with "${scope.datacenter}"`)
         const chunk = feed.read(cursor)
         const leftMs = remaining(Math.min(waitMs, MAX_WAIT_MS))
-        if (chunk.isReset || chunk.entries.length > 0 || leftMs <= 0)
-          return PULLED.encode({ ...chunk, ageMs, heldMs: -remaining(0), hasPeers: this.#guard.hasPeers })
+        if (chunk.isReset || chunk.entries.length > 0 || leftMs <= 0) {
+          const own = isFromWan && scope.service === '' ? this.#guard.witnesses : undefined
+          return PULLED.encode({ ...chunk, ageMs, heldMs: -remaining(0), witnesses: own })
+        }
         await feed.changed.next({ timeoutMs: leftMs, signal })
       }
     })
@@ -202,10 +199,10 @@ export class Gateway {
     const { datacenter, method, idempotent, timeoutMs } = call
     const run = async (signal: AbortSignal): Promise<Uint8Array> => {
       if (!this.#isLocal(datacenter, isFromWan)) {
-        const forwarded = CALL.encode({ ...call, history: this.#historyOf(datacenter) })
+        const forwarded = CALL.encode({ ...call, witnesses: this.#replicated(datacenter).witnesses })
         return (await this.pool.call(datacenter, METHODS.call, forwarded, { timeoutMs, idempotent, signal })).payload
       }
-      this.#guard.check(call.history)
+      this.#guard.check(call.witnesses)
       const gateway = this.#wan.name
       const handler = this.#handlers.get(method)
       if (handler === undefined)

@@ -5,7 +5,7 @@ import { CatalogTable } from '../catalog/table.ts'
 import type { DatacenterState } from './api.ts'
 import type { GatewayPool } from './gateway-pool.ts'
 import { Waiters } from '../shared/waiters.ts'
-import { type Cursor, ENTRY, type Entry, type History, METHODS, PULL, PULLED, type Scope } from './wire.ts'
+import { type Cursor, ENTRY, type Entry, METHODS, PULL, PULLED, type Scope } from './wire.ts'
 
 /** How long a poll may take beyond its wait. The pool notices a frozen gateway sooner; this bounds a slow one. */
 const POLL_TIMEOUT_MS = 15_000
@@ -29,7 +29,7 @@ export interface MirrorContext {
   readonly pool: GatewayPool
   readonly timing: Timing
   readonly onChange?: (scope: Scope) => void
-  readonly historyOf?: (datacenter: string) => History
+  readonly witnessesOf?: (datacenter: string) => readonly string[] | undefined
 }
 
 type SizedEntry = Entry & { readonly bytes: number }
@@ -42,8 +42,8 @@ export class Mirror {
   readonly createdAt: number
   /** Why the last poll failed, if it did. */
   error: HearsayError | undefined
-  /** Whether the LAN pool of the polled gateway had other members. */
-  hasPeers = false
+  /** From the last complete update. */
+  witnesses: readonly string[] | undefined
   readonly #context: MirrorContext
   readonly #scope: Scope
   readonly #stop = new AbortController()
@@ -131,10 +131,10 @@ export class Mirror {
 
   /** Fetches one chunk, and returns whether that completed an update. */
   async #poll(): Promise<boolean> {
-    const { host, pool, timing, historyOf } = this.#context
+    const { host, pool, timing, witnessesOf } = this.#context
     const [scope, cursor] = [this.#scope, this.#cursor]
     const waitMs = this.error === undefined && cursor !== START && this.#rtts.length > 1 ? timing.waitMs : 0
-    const pull = { scope, cursor, waitMs, ageMs: this.ageMs, history: historyOf?.(scope.datacenter) }
+    const pull = { scope, cursor, waitMs, ageMs: this.ageMs, witnesses: witnessesOf?.(scope.datacenter) }
     // If this gateway's own copy is stale, another one may have a better one.
     const isPoor = this.state === 'stale' && this.#staged.entries.length === 0
     const { payload, gateway, sentAt } = await pool.call(scope.datacenter, METHODS.pull, PULL.encode(pull), {
@@ -165,7 +165,7 @@ export class Mirror {
     if (chunk.hasMore) return false
     this.#staged = { isReset: false, bytes: 0, entries: [] }
     this.#confirmedAt = answeredAt - chunk.ageMs
-    this.hasPeers = chunk.hasPeers
+    this.witnesses = chunk.witnesses
     if (staged.isReset || staged.entries.length > 0) this.#apply(staged.isReset, staged.entries)
     return true
   }

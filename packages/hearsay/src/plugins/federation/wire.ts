@@ -19,6 +19,8 @@ export const GATEWAY_SERVICE = 'hearsay-gateway'
 export const MAX_DATACENTERS = 512
 /** The most entries in one {@link Chunk}. */
 export const MAX_CHUNK_ENTRIES = 4096
+/** The most items in {@link Pulled.witnesses}. */
+export const MAX_WITNESSES = 8
 
 /** A part of a datacenter's catalog. */
 export interface Scope {
@@ -36,19 +38,13 @@ export interface Cursor {
   readonly base: number
 }
 
-/** The caller's record of the called datacenter, from which a gateway can detect that it has restarted. */
-export interface History {
-  readonly knownForMs: number
-  readonly hadPeers: boolean
-}
-
 /** Asks for the changes after a cursor, and waits up to `waitMs` for one. `ageMs` is the age of the caller's copy. */
 export interface Pull {
   readonly scope: Scope
   readonly cursor: Cursor
   readonly waitMs: number
   readonly ageMs?: number | undefined
-  readonly history?: History | undefined
+  readonly witnesses?: readonly string[] | undefined
 }
 
 /** Sets a node (if `id` is empty) or one of its instances, or deletes it if there is no value. */
@@ -71,8 +67,8 @@ export interface Chunk {
 export interface Pulled extends Chunk {
   readonly heldMs: number
   readonly ageMs: number
-  /** Whether the gateway's LAN pool has other members. */
-  readonly hasPeers: boolean
+  /** The instance ids of some members of the gateway's LAN pool. A remote gateway returns them with its requests. */
+  readonly witnesses?: readonly string[] | undefined
 }
 
 /** A request for a handler of `federation.handle()`. */
@@ -82,7 +78,7 @@ export interface Call {
   readonly payload: Uint8Array
   readonly timeoutMs: number
   readonly idempotent: boolean
-  readonly history?: History | undefined
+  readonly witnesses?: readonly string[] | undefined
 }
 
 /** The outcome of a handler. Its errors travel in the response, so that they are not taken for those of a gateway. */
@@ -110,11 +106,11 @@ const MS: Field<number> = {
 }
 const CURSOR = record<Cursor>({ epoch: TEXT, sequence: UINT, base: UINT })
 const SCOPE = record<Scope>({ datacenter: TEXT, service: TEXT, isReplicated: FLAG })
-const HISTORY = optional(record<History>({ knownForMs: MS, hadPeers: FLAG }))
+const WITNESSES = optional(list(TEXT, MAX_WITNESSES))
 
 /** The payload of `pull`. */
 export const PULL: PayloadCodec<Pull> = codecOf(
-  record<Pull>({ scope: SCOPE, cursor: CURSOR, waitMs: MS, ageMs: optional(MS), history: HISTORY }),
+  record<Pull>({ scope: SCOPE, cursor: CURSOR, waitMs: MS, ageMs: optional(MS), witnesses: WITNESSES }),
 )
 /** The response to `pull`. */
 export const PULLED: PayloadCodec<Pulled> = codecOf(
@@ -125,7 +121,7 @@ export const PULLED: PayloadCodec<Pulled> = codecOf(
     entries: list(BYTES, MAX_CHUNK_ENTRIES),
     heldMs: MS,
     ageMs: MS,
-    hasPeers: FLAG,
+    witnesses: WITNESSES,
   }),
 )
 /** An item of {@link Chunk.entries}. */
@@ -134,7 +130,14 @@ export const ENTRY: PayloadCodec<Entry> = codecOf(
 )
 /** The payload of `call`. */
 export const CALL: PayloadCodec<Call> = codecOf(
-  record<Call>({ datacenter: TEXT, method: TEXT, payload: BYTES, timeoutMs: MS, idempotent: FLAG, history: HISTORY }),
+  record<Call>({
+    datacenter: TEXT,
+    method: TEXT,
+    payload: BYTES,
+    timeoutMs: MS,
+    idempotent: FLAG,
+    witnesses: WITNESSES,
+  }),
 )
 /** The response to `call`. */
 export const OUTCOME: PayloadCodec<Outcome> = codecOf(
