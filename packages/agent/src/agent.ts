@@ -252,9 +252,12 @@ export class Agent implements AsyncDisposable {
    * const { applied, needRestart } = await agent.reload()
    */
   async reload(): Promise<ReloadResult> {
-    const configure: Reconfigurable['configure'] = async (options) => {
-      this.#servers.consul.acl = new Acl(options.acl)
-      await this.services.configure(options)
+    const configure: Reconfigurable['configure'] = async (options, onAccepted) => {
+      const acl = new Acl(options.acl)
+      await this.services.reload(options, () => {
+        onAccepted?.()
+        this.#servers.consul.acl = acl
+      })
     }
     if (this.#options.reload !== undefined) return this.#options.reload(this.node, { configure })
     throw new HearsayError(
@@ -279,7 +282,8 @@ export class Agent implements AsyncDisposable {
   /**
    * Hands the agent's data over to its peers, leaves the cluster gracefully, then stops the agent.
    *
-   * @param options - With `restart: true`, the agent's services stay listed for `restartGraceMs`, instead of being removed.
+   * @param options - With `restart: true`, the agent's services stay listed for `restartGraceMs`, instead of being removed,
+   *   and an agent with a snapshot rejoins its members at the next start.
    * @returns The state that no peer confirmed within `leaveTimeoutMs`, as `node.leave()` does. It is also logged.
    * @example
    * process.once('SIGTERM', () => void agent.leave({ restart: true }))

@@ -29,9 +29,14 @@ export interface Reconfigurable {
   /**
    * Replaces these options. One that is left out returns to its default.
    *
-   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE`.
+   * @param onAccepted - Makes the caller's own changes. It is called once the options are known to be valid, and before
+   *   they take effect. If it throws, they do not.
+   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE`, and then nothing has changed.
    */
-  configure(options: Pick<AgentOptions, 'acl' | 'services' | 'checks' | 'nodeMeta'>): Promise<void>
+  configure(
+    options: Pick<AgentOptions, 'acl' | 'services' | 'checks' | 'nodeMeta'>,
+    onAccepted?: () => void,
+  ): Promise<void>
 }
 
 /** Options for {@link createAgent}: all node options, plus the agent's servers, stores and event handlers. */

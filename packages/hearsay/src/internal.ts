@@ -21,8 +21,9 @@ export { type RingDescription, type RingParticipant, describeRings } from './plu
 export { SHARD_COUNT, shardOf } from './protocols/sharding/placement.ts'
 
 // Copies of the catalog and their validation, for the agent's Consul-compatible interfaces
-export { ownEntries } from './plugins/catalog/catalog.ts'
-export { decodeRecord } from './plugins/catalog/entries.ts'
+export { loadLocalNodes, ownEntries, withReservedRoom } from './plugins/catalog/catalog.ts'
+export { decodeRecord, encodeRecord } from './plugins/catalog/entries.ts'
+export { MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './protocols/state/catalog/protocol.ts'
 export { withSerfHealth } from './plugins/catalog/listing.ts'
 export { toNode, toService } from './plugins/catalog/records.ts'
 export { selectInstances } from './plugins/catalog/select.ts'

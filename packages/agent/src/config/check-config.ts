@@ -5,7 +5,7 @@ import { dnsSettings } from '../dns/dns-options.ts'
 import { checkFederation } from '../federation/wan-node.ts'
 import type { LogOptions } from '../log/agent-log.ts'
 import { type AgentOptions, toNodeOptions } from '../options.ts'
-import { toDefinitions } from '../services/definitions.ts'
+import { checkServiceOptions } from '../services/budget.ts'
 import { agentOptions, logOptions } from './agent-options.ts'
 import { ConfigError } from './config-error.ts'
 import type { SettingsMap } from './values.ts'
@@ -42,6 +42,6 @@ function checkAgent(options: AgentOptions): void {
   checkOptions(toNodeOptions(options))
   checkAccess(options)
   dnsSettings(options.dns)
-  toDefinitions(options)
+  checkServiceOptions(options)
   for (const [name, store] of Object.entries(stores)) validateStoreOptions(name, store, partition)
 }

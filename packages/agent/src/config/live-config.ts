@@ -45,11 +45,13 @@ export class LiveConfig {
     const { options, log } = checkConfig(settings, 'the configuration')
     const changed = changedKeys(this.#running, settings)
     const applied = changed.filter((key) => RELOADABLE.includes(key))
-    if (applied.includes('tags')) node.setTags(options.tags ?? {})
-    this.#running = withKeys(this.#running, settings, ['tags']) // the next step may exceed a limit of the catalog
-    await target?.configure(options)
-    if (applied.includes('logLevel')) logger.level = log.level
-    this.#running = withKeys(this.#running, settings, applied)
+    const apply = (): void => {
+      if (applied.includes('tags')) node.setTags(options.tags ?? {}) // first, because it can throw
+      if (applied.includes('logLevel')) logger.level = log.level
+      this.#running = withKeys(this.#running, settings, applied)
+    }
+    if (target === undefined) apply()
+    else await target.configure(options, apply)
     return { applied, needRestart: changed.filter((key) => !RELOADABLE.includes(key)) }
   }
 }

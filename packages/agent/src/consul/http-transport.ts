@@ -6,6 +6,7 @@ import { promisify } from 'node:util'
 import { isLoopback as isLoopbackIp, parseIp } from 'hearsay/internal/base'
 import { foreignHostProblem, foreignOriginProblem } from '../http/browser-guard.ts'
 import type { RequestTimer } from '../metrics/request-times.ts'
+import { CHECK_HEADER } from '../services/probes/probe.ts'
 import { responseBody } from './response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute, type Permissions } from './route.ts'
 import { checkBodySize, type ConsulRouter, errorResponse, queryOf, type RouteMatch, routeOf } from './router.ts'
@@ -18,7 +19,7 @@ export interface Authorizer {
 }
 
 interface Connection {
-  readonly isLoopback: boolean
+  isLoopback: boolean
   /** Whether its client already had the maximum number of connections. */
   readonly isExcess: boolean
   /** Shared by the connection's requests, because creating a signal costs as much as answering from a cache. */
@@ -101,6 +102,8 @@ export class HttpTransport {
     connection: Connection,
   ): Promise<void> {
     const { method = '', url = '', headers } = request
+    // A remote client can register a check of this port, whose body can hold further requests.
+    if (CHECK_HEADER in headers) connection.isLoopback = false
     const { isLoopback, closed } = connection
     const hasBody = headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0'
     const query = queryOf(url)

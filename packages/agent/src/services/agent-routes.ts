@@ -8,7 +8,7 @@ import { jsonBody } from '../consul/json-body.ts'
 import { booleanParam, requireRest } from '../consul/query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
 import type { AgentServices } from './agent-services.ts'
-import type { LocalCheck, LocalService } from './api.ts'
+import type { CheckDefinition, LocalCheck, LocalService } from './api.ts'
 import { readCheck, readService } from './consul-format.ts'
 import { isMaintenance, toCheck, toService } from './definitions.ts'
 
@@ -120,14 +120,16 @@ export class ServiceRoutes {
       return wantsText(request) ? { status: 404, body: `ServiceId ${id} not found` } : { status: 404, json }
     }
     request.permissions.require('service', service.name, 'read')
-    const json = this.#healthJson(service)
+    const json = this.#healthJson(request, service)
     return healthResponse(request, json.AggregatedStatus, json)
   }
 
   #healthByName(request: ConsulRequest): ConsulResponse {
     const name = requireRest(request, 'service Name')
     request.permissions.require('service', name, 'read')
-    const json = this.#services.list().flatMap((service) => (service.name === name ? this.#healthJson(service) : []))
+    const json = this.#services
+      .list()
+      .flatMap((service) => (service.name === name ? this.#healthJson(request, service) : []))
     if (json.length > 0) return healthResponse(request, worstOf(json.map((each) => each.AggregatedStatus)), json)
     return wantsText(request) ? { status: 404, body: `ServiceName ${name} Not Found` } : { status: 404, json }
   }
@@ -138,7 +140,8 @@ export class ServiceRoutes {
     request.permissions.require('service', service.name, 'write')
     if (this.#services.get(service.id) !== undefined) this.#requireWrite(request, service.id)
     for (const { id } of checks) this.#requireCheckWrite(request, id)
-    return this.#services.register(definition, { keepChecks: !booleanParam(request, 'replace-existing-checks') })
+    const authorized = { ...definition, checks: definition.checks?.map((each) => this.#authorizeAlias(request, each)) }
+    return this.#services.register(authorized, { keepChecks: !booleanParam(request, 'replace-existing-checks') })
   }
 
   #deregister(request: ConsulRequest): Promise<unknown> {
@@ -166,7 +169,20 @@ export class ServiceRoutes {
     const { id, serviceId } = toCheck(definition)
     this.#requireWrite(request, serviceId)
     this.#requireCheckWrite(request, id)
-    return this.#services.registerCheck(definition)
+    return this.#services.registerCheck(this.#authorizeAlias(request, definition))
+  }
+
+  /** An alias repeats the checks of its target and of that target's node. The id may later belong to another service. */
+  #authorizeAlias({ permissions }: ConsulRequest, check: CheckDefinition): CheckDefinition {
+    const { aliasService, aliasNode } = check
+    if (!aliasService && !aliasNode) return check
+    const node = aliasNode || this.#node
+    permissions.require('node', node, 'read')
+    if (!aliasService || permissions.allows('service', '', 'read')) return check
+    const target = this.#view.instancesOn(node).find(({ id }) => id === aliasService)
+    if (!(target && permissions.allows('service', target.name, 'read')))
+      permissions.require('service', aliasService, 'read') // the error must not name a service that it may not read
+    return { ...check, aliasRules: permissions.rules.filter((rule) => rule.startsWith('service:')) }
   }
 
   #deregisterCheck(request: ConsulRequest): Promise<unknown> {
@@ -196,13 +212,17 @@ export class ServiceRoutes {
     if (check !== undefined) this.#requireWrite(request, check.serviceId)
   }
 
-  #healthJson(service: LocalService): { AggregatedStatus: Health; Service: object; Checks: object[] } {
+  #healthJson(
+    { permissions }: ConsulRequest,
+    service: LocalService,
+  ): { AggregatedStatus: Health; Service: object; Checks: object[] } {
     const checks = [...this.#services.checks(service.id), ...this.#services.checks('')]
     const status = worstOf(checks.map((check) => (isMaintenance(check.id) ? 'maintenance' : check.status)))
+    const visible = checks.filter((check) => permissions.allows(...this.#ownerOf(check.serviceId), 'read'))
     return {
       AggregatedStatus: status,
       Service: this.#serviceJson(service),
-      Checks: checks.map((check) => ({ ...this.#checkJson(check), Type: '', Definition: NO_DEFINITION })),
+      Checks: visible.map((check) => ({ ...this.#checkJson(check), Type: '', Definition: NO_DEFINITION })),
     }
   }
 

@@ -2,17 +2,7 @@ import { HearsayError } from 'hearsay'
 import { checkOptionTypes } from 'hearsay/internal'
 import type { HealthStatus } from 'hearsay/plugins'
 import type { CheckDefinition, LocalCheck, LocalService, ServiceDefinition, ServiceOptions } from './api.ts'
-import {
-  type Check,
-  NODE_MAINTENANCE,
-  reject,
-  SERVICE_MAINTENANCE,
-  toCheck,
-  toDefinitions,
-  toService,
-  uniqueIds,
-} from './definitions.ts'
-import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
+import { maintenanceCheck, reject, toCheck, toDefinitions, toService, uniqueIds } from './definitions.ts'
 import { type Change, Registry, type RegistryContext } from './registry.ts'
 
 /**
@@ -39,9 +29,8 @@ export class AgentServices {
 
   /** @internal Publishes the node's metadata, and the configured and saved services. */
   restore(): void {
-    const { catalog, options } = this.#context
-    catalog.updateNode({ meta: options.nodeMeta ?? {} })
-    this.#registry.restore(toDefinitions(options))
+    const { options } = this.#context
+    this.#registry.restore(toDefinitions(options), options.nodeMeta ?? {})
   }
 
   /** @internal */
@@ -180,11 +169,8 @@ export class AgentServices {
     if (typeof isEnabled !== 'boolean') reject('the first argument of setMaintenance() must be true or false')
     checkOptionTypes(options, { serviceId: ['string'], reason: ['string'] })
     if (options.serviceId !== undefined) this.#assertService(options.serviceId)
-    const { serviceId = '', reason } = options
-    const [id, scope] = serviceId ? [SERVICE_MAINTENANCE + serviceId, 'Service'] : [NODE_MAINTENANCE, 'Node']
-    const fallback = `Maintenance mode is enabled for this ${scope.toLowerCase()}, but no reason was provided. This is a default message.`
-    const notes = truncate(reason || fallback, MAX_OUTPUT_BYTES)
-    const check: Check = { id, name: `${scope} Maintenance Mode`, serviceId, notes, type: 'maintenance' }
+    const check = maintenanceCheck(options.serviceId ?? '', options.reason)
+    const { id } = check
     await this.#apply(isEnabled ? { checks: this.check(id) ? [] : [check] } : { removedChecks: [id] })
   }
 
@@ -196,10 +182,15 @@ export class AgentServices {
    * await agent.services.configure({ services: [{ name: 'web', port: 8080 }], nodeMeta: { rack: 'a' } })
    */
   async configure(options: Pick<ServiceOptions, 'services' | 'checks' | 'nodeMeta'>): Promise<void> {
+    await this.reload(options)
+  }
+
+  /** @internal Like {@link configure}. It calls `onAccepted` before the first change, and changes nothing if that throws. */
+  async reload(options: ServiceOptions, onAccepted?: () => void): Promise<void> {
     this.#assertOpen()
     if (typeof options !== 'object' || (options as unknown) === null) reject('configure() needs an object')
-    this.#registry.configure(toDefinitions({ ...options, scriptChecks: this.#context.options.scriptChecks }))
-    this.#context.catalog.updateNode({ meta: options.nodeMeta ?? {} })
+    const definitions = toDefinitions({ ...options, scriptChecks: this.#context.options.scriptChecks })
+    this.#registry.configure(definitions, options.nodeMeta ?? {}, onAccepted)
     await this.#registry.flushed()
   }
 

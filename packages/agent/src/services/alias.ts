@@ -1,4 +1,5 @@
 import type { Catalog, CatalogView } from 'hearsay/plugins'
+import { RulePermissions } from '../consul/acl.ts'
 import type { Check } from './definitions.ts'
 import type { CheckResult } from './probes/probe.ts'
 
@@ -28,11 +29,14 @@ export function followAlias(
   }
 }
 
-function mirror({ id, aliasService, aliasNode }: Check, name: string, isSelf: boolean, view: CatalogView): CheckResult {
+function mirror(check: Check, name: string, isSelf: boolean, view: CatalogView): CheckResult {
+  const { id, aliasService, aliasNode, aliasRules } = check
   const node = view.node(name)
   const instance = aliasService ? view.instancesOn(name).find((each) => each.id === aliasService) : undefined
   if (node === undefined) return { status: 'critical', output: `Node ${name} could not be found` }
-  if (aliasService && instance === undefined)
+  const mayRead = (service: string): boolean =>
+    aliasRules === undefined || new RulePermissions(aliasRules).allows('service', service, 'read')
+  if (aliasService && !(instance && mayRead(instance.name)))
     return { status: 'critical', output: `Service ${aliasService} could not be found on node ${name}` }
   // The aliases among a node's own checks would keep each other critical.
   const ofNode = node.checks.filter(

@@ -35,6 +35,8 @@ export interface CheckDefinition {
   readonly aliasService?: string | undefined
   /** The node whose health the check mirrors, or on which `aliasService` runs. Default: this node. */
   readonly aliasNode?: string | undefined
+  /** @internal The rules of the token that registered an alias. A service that they do not allow counts as missing. */
+  readonly aliasRules?: readonly string[] | undefined
   /** The pause between runs, in milliseconds. Required for `http`, `tcp`, `grpc` and `args`. Minimum: 100. */
   readonly intervalMs?: number | undefined
   /** The time limit of a run, in milliseconds. Default: 10000, or 30000 for a program. */

@@ -6,8 +6,9 @@ import { CHECK_FIELDS, reject, SERVICE_FIELDS } from './definitions.ts'
 /** A request may have unknown fields, because clients are newer than the agent. In a file, they are mistakes. */
 export type Source = 'request' | 'file'
 
+const { aliasRules: _internal, ...PUBLIC_CHECK_FIELDS } = CHECK_FIELDS
 /** Our field for each of Consul's names, in lowercase and without underscores. */
-const CHECK_NAMES = namesOf(CHECK_FIELDS, { checkid: 'id', scriptargs: 'args', header: 'headers' })
+const CHECK_NAMES = namesOf(PUBLIC_CHECK_FIELDS, { checkid: 'id', scriptargs: 'args', header: 'headers' })
 const SERVICE_NAMES = namesOf(SERVICE_FIELDS, { service: 'name', check: 'check' })
 const UNSUPPORTED = /^(?:udp|h2ping|dockercontainerid|osservice|script|kind|proxy|connect|socketpath)$/
 const IGNORED = /^(?:token|shell|namespace|partition|locality)$/

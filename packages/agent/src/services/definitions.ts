@@ -5,6 +5,7 @@ import { errorMessage, utf8Length } from 'hearsay/internal/base'
 import * as v from 'valibot'
 import { validate } from '../http/validate.ts'
 import type { CheckDefinition, LocalService, ServiceDefinition, ServiceOptions } from './api.ts'
+import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
 
 /** A validated check. */
 export interface Check extends CheckDefinition {
@@ -21,9 +22,9 @@ export interface Definitions {
 }
 
 /** The id of the check that puts the node in maintenance mode. */
-export const NODE_MAINTENANCE = '_node_maintenance'
+const NODE_MAINTENANCE = '_node_maintenance'
 /** The beginning of the id of a check that puts a service in maintenance mode. */
-export const SERVICE_MAINTENANCE = '_service_maintenance:'
+const SERVICE_MAINTENANCE = '_service_maintenance:'
 
 const text = (max: number) => v.optional(v.pipe(v.string(), v.maxBytes(max, `must have at most ${max} bytes`)))
 const integer = (min: number, max: number) => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
@@ -55,6 +56,7 @@ export const CHECK_FIELDS: v.ObjectEntries = {
   ttlMs: duration,
   aliasService: text(255),
   aliasNode: text(255),
+  aliasRules: v.optional(strings),
   intervalMs: duration,
   timeoutMs: duration,
   outputMaxSize: count,
@@ -149,6 +151,14 @@ export function toCheck(definition: CheckDefinition, defaults?: { id: string; na
   } catch (error) {
     return reject(`Invalid check: ${errorMessage(error)}`)
   }
+}
+
+/** Returns the check that puts a service, or for `''` the node, in maintenance mode. */
+export function maintenanceCheck(serviceId: string, reason?: string): Check {
+  const [id, scope] = serviceId ? [SERVICE_MAINTENANCE + serviceId, 'Service'] : [NODE_MAINTENANCE, 'Node']
+  const fallback = `Maintenance mode is enabled for this ${scope.toLowerCase()}, but no reason was provided. This is a default message.`
+  const notes = truncate(reason || fallback, MAX_OUTPUT_BYTES)
+  return { id, name: `${scope} Maintenance Mode`, serviceId, notes, type: 'maintenance' }
 }
 
 /** Returns whether a check id stands for maintenance mode. */

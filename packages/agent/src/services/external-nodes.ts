@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { HearsayError, type NodeWarning, type ReplicatedStore } from 'hearsay'
+import { loadLocalNodes } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
 import type { ExternalNode, HealthCheck, NodeDescription } from 'hearsay/plugins'
 import type { AgentNode } from '../options.ts'
@@ -19,6 +20,8 @@ export interface ExternalParts {
 
 const STORE = 'hearsay.external-nodes'
 const SYNC_TIMEOUT_MS = 5000
+/** After this time, the agent answers without the external nodes, so that they cannot stop all service discovery. */
+const LOAD_TIMEOUT_MS = 10_000
 const PEER_TIMEOUT_MS = 2000
 
 /**
@@ -36,6 +39,7 @@ export class ExternalNodes {
     this.#node = node
     this.#folder = folder
     this.#warn = warn
+    loadLocalNodes(node.catalog, (isInUse) => (isInUse ? this.#load() : this.#opening?.then(() => {})))
     invitationsOf(node).accept(STORE, () =>
       this.#open().catch((error: unknown) => {
         this.#report('open their store', error)
@@ -72,10 +76,20 @@ export class ExternalNodes {
     }
   }
 
+  async #load(): Promise<void> {
+    try {
+      const store = await this.#open()
+      await store.ready({ signal: AbortSignal.timeout(LOAD_TIMEOUT_MS) })
+      this.#refreshAll(store) // the watch may not have delivered them yet
+    } catch (error) {
+      this.#report('receive them at startup, so answers lack them until they arrive', error)
+    }
+  }
+
   #open(): Promise<ReplicatedStore<unknown>> {
     this.#opening ??= this.#node.store(STORE, { codec: 'json', durable: this.#folder }).then(
       (store) => {
-        for (const name of new Set([...store.entries()].map(([key]) => nameOf(key)))) this.#refresh(store, name)
+        this.#refreshAll(store)
         void this.#follow(store).catch((error: unknown) => this.#report('follow their store', error))
         return store
       },
@@ -92,6 +106,10 @@ export class ExternalNodes {
       if (this.#stale.size === 0) void nextTurn().then(() => this.#refreshStale(store))
       this.#stale.add(nameOf(key))
     }
+  }
+
+  #refreshAll(store: ReplicatedStore<unknown>): void {
+    for (const name of new Set([...store.entries()].map(([key]) => nameOf(key)))) this.#refresh(store, name)
   }
 
   #refreshStale(store: ReplicatedStore<unknown>): void {

@@ -1,12 +1,14 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import { HearsayError, type Logger, type NodeWarning } from 'hearsay'
+import type { Logger, NodeWarning } from 'hearsay'
+import { withReservedRoom } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
 import type { Catalog, HealthStatus } from 'hearsay/plugins'
 import type { LocalService, ServiceOptions } from './api.ts'
+import { CatalogBudget, groupByService, measure, type Reservation } from './budget.ts'
 import type { Check, Definitions } from './definitions.ts'
 import { Journal } from './journal.ts'
-import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
+import { truncate } from './probes/probe.ts'
 import { ProbeScheduler } from './probes/scheduler.ts'
 import { type CheckHost, RunningCheck, type SavedState } from './running-check.ts'
 
@@ -28,7 +30,12 @@ export interface Change extends Partial<Definitions> {
   readonly removedServices?: readonly string[]
   readonly removedChecks?: readonly string[]
   readonly isConfigured?: boolean
+  readonly nodeMeta?: NodeMeta
+  /** Called before the first change, once all are known to fit. If it throws, nothing changes. */
+  readonly onAccepted?: (() => void) | undefined
 }
+
+type NodeMeta = NonNullable<ServiceOptions['nodeMeta']>
 
 interface ServiceEntry {
   readonly service: LocalService
@@ -41,11 +48,6 @@ interface Entries {
   readonly checks: Map<string, RunningCheck | undefined>
 }
 
-const MAX_SERVICES = 10_000
-const MAX_CHECKS = 10_000
-/** If the outputs of a service's checks exceed the catalog's limits, shorter ones are published. */
-const OUTPUT_LIMITS = [MAX_OUTPUT_BYTES, 256, 0]
-const MAX_OUTPUTS_BYTES = 60_000
 /** A change of the catalog takes time in proportion to the node's entries, so results are batched above this number. */
 const MAX_UNBATCHED_CHECKS = 100
 const MAX_BATCH_MS = 250
@@ -58,6 +60,10 @@ export class Registry {
   readonly #checksByService = new Map<string, Set<RunningCheck>>()
   /** The services whose results wait for the next batch. */
   readonly #unpublished = new Set<string>()
+  readonly #budget = new CatalogBudget()
+  #nodeMeta: NodeMeta = {}
+  /** The keys of the saved records that could not be restored, by service. They stay in the journal. */
+  readonly #unrestored = new Map<string, readonly string[]>()
   #batchTimer: NodeJS.Timeout | undefined
   readonly #context: RegistryContext
   readonly #host: CheckHost
@@ -99,23 +105,43 @@ export class Registry {
     return this.#checks.get(id)
   }
 
-  /** Registers the configured and the saved services, each with all of its checks and their saved statuses. */
-  restore(configured: Definitions): void {
+  /** Registers the configured services, and then the saved ones that fit, each with its checks and their statuses. */
+  restore(configured: Definitions, nodeMeta: NodeMeta): void {
     const records = this.#context.saved?.records ?? new Map<string, unknown>()
     const saved = <T>(kind: string): T[] =>
       [...records].flatMap(([key, value]) => (key.startsWith(kind) ? [value as T] : []))
-    const entries: Entries = { services: new Map(), checks: new Map() }
-    for (const service of saved<LocalService>('service/'))
-      entries.services.set(service.id, { service, isConfigured: false })
-    for (const service of configured.services) entries.services.set(service.id, { service, isConfigured: true })
-    const add = (check: Check, isConfigured: boolean): void => {
-      const state = records.get(`state/${check.id}`) as SavedState | undefined
-      if (check.serviceId === '' || entries.services.has(check.serviceId))
-        entries.checks.set(check.id, new RunningCheck(check, isConfigured, this.#host, state))
+    const add = (services: readonly LocalService[], checks: readonly Check[], isConfigured: boolean): void => {
+      const run = (check: Check): RunningCheck =>
+        new RunningCheck(check, isConfigured, this.#host, records.get(`state/${check.id}`) as SavedState | undefined)
+      const entries: Entries = {
+        services: new Map(services.map((service) => [service.id, { service, isConfigured }])),
+        checks: new Map(checks.map((check) => [check.id, run(check)])),
+      }
+      this.#commit(entries, isConfigured ? { nodeMeta } : {})
     }
-    for (const check of saved<Check>('check/')) add(check, false)
-    for (const check of configured.checks) add(check, true)
-    this.#commit(entries)
+    add(configured.services, configured.checks, true)
+    const services = new Map(saved<LocalService>('service/').map((service) => [service.id, service]))
+    const checksOf = groupByService(saved<Check>('check/').filter(({ id }) => !this.#checks.has(id)))
+    for (const id of new Set([...checksOf.keys(), ...services.keys()])) {
+      const [isPresent, checks] = [id === '' || this.#services.has(id), checksOf.get(id) ?? []]
+      const service = isPresent ? undefined : services.get(id)
+      if (!isPresent && service === undefined) continue // it was removed from the configuration
+      try {
+        add(service ? [service] : [], checks, false)
+      } catch (error) {
+        const maintenance = checks.filter(({ type }) => isPresent && type === 'maintenance')
+        add([], maintenance, false) // it always fits
+        const keys = checks.flatMap((check) =>
+          maintenance.includes(check) ? [] : [`check/${check.id}`, `state/${check.id}`],
+        )
+        this.#unrestored.set(id, service ? [`service/${id}`, ...keys] : keys)
+        const what = service ? `service "${id}"` : `checks of ${id ? `service "${id}"` : 'the node'}`
+        const message = `could not restore the saved ${what}: ${errorMessage(error)}. Nothing was deleted: make room and restart the agent`
+        const { code = 'ERR_INTERNAL' } = error as Partial<NodeWarning>
+        this.#context.log.error({ code }, message)
+        this.#context.warn({ code, message })
+      }
+    }
     this.#startSaving()
   }
 
@@ -123,23 +149,25 @@ export class Registry {
     const { saved, warn } = this.#context
     if (saved === undefined) return
     this.#journal = new Journal(saved.path, saved.records, ({ code, message }) => warn({ code, message }))
-    const ids = [...saved.records.keys()].map((key) => key.slice(key.indexOf('/') + 1))
-    for (const id of new Set([...ids, ...this.#services.keys()])) this.#saveService(id)
-    for (const id of new Set([...ids, ...this.#checks.keys()])) this.saveCheck(id)
+    const kept = new Set([...this.#unrestored.values()].flat())
+    const keys = [...saved.records.keys()].filter((key) => !kept.has(key))
+    for (const key of keys) this.#save(key)
+    for (const id of this.#checks.keys()) this.saveCheck(id)
   }
 
-  /** Replaces the configured services and checks. @throws {HearsayError} As {@link apply}. */
-  configure({ services, checks }: Definitions): void {
+  /** Replaces the configured services and checks, and the node's metadata. @throws {HearsayError} As {@link apply}. */
+  configure(definitions: Definitions, nodeMeta: NodeMeta, onAccepted: Change['onAccepted']): void {
     const removedServices = [...this.#services].flatMap(([id, { isConfigured }]) => (isConfigured ? [id] : []))
     const removedChecks = [...this.#checks].flatMap(([id, { isConfigured }]) => (isConfigured ? [id] : []))
-    this.apply({ services, checks, removedServices, removedChecks, isConfigured: true })
+    this.apply({ ...definitions, removedServices, removedChecks, isConfigured: true, nodeMeta, onAccepted })
   }
 
   /**
    * Applies a change completely or not at all. A check keeps the status of its predecessor with the same id.
    * @throws {HearsayError} `ERR_TOO_LARGE`, `ERR_BAD_OPTION` or `ERR_CLOSED`.
    */
-  apply({ services = [], checks = [], removedServices = [], removedChecks = [], isConfigured = false }: Change): void {
+  apply(change: Change): void {
+    const { services = [], checks = [], removedServices = [], removedChecks = [], isConfigured = false } = change
     const entries: Entries = {
       services: new Map(removedServices.map((id) => [id, undefined])),
       checks: new Map(removedChecks.map((id) => [id, undefined])),
@@ -154,7 +182,11 @@ export class Registry {
       const state = old && { ...old.saved, expiresAt: undefined }
       entries.checks.set(check.id, isUnchanged ? old : new RunningCheck(check, isConfigured, this.#host, state))
     }
-    this.#commit(entries)
+    this.#commit(entries, change)
+    for (const { id } of isConfigured ? [] : services) {
+      for (const key of this.#unrestored.get(id) ?? []) this.#save(key) // the new registration replaces them
+      this.#unrestored.delete(id)
+    }
   }
 
   saveCheck(id: string): void {
@@ -176,23 +208,21 @@ export class Registry {
     await Promise.all([this.#journal?.close(), this.#host.scheduler.idle()])
   }
 
-  #commit(entries: Entries): void {
+  #commit(entries: Entries, { nodeMeta, onAccepted }: Pick<Change, 'nodeMeta' | 'onAccepted'>): void {
     const previous = this.#swap(entries)
     const checks = [...entries.checks.values(), ...previous.checks.values()]
     const touched = new Set([
+      ...(nodeMeta ? [''] : []),
       ...entries.services.keys(),
       ...checks.flatMap((check) => check?.definition.serviceId ?? []),
     ])
     try {
-      if (this.#services.size > MAX_SERVICES || this.#checks.size > MAX_CHECKS)
-        throw new HearsayError(
-          'ERR_TOO_LARGE',
-          `an agent may have at most ${MAX_SERVICES} services and ${MAX_CHECKS} checks`,
-        )
-      for (const id of touched) this.#publish(id)
+      const reservations = [...touched].map((id) => [id, this.#measure(id, nodeMeta)] as const)
+      this.#budget.reserve(new Map(reservations), onAccepted)
+      this.#nodeMeta = nodeMeta ?? this.#nodeMeta
+      for (const id of touched) this.#publish(id, nodeMeta) // fails only when the node is leaving
     } catch (error) {
       this.#swap(previous)
-      for (const id of touched) this.#orWarn(`restore service "${id}"`, () => this.#publish(id))
       throw error
     }
     for (const id of entries.services.keys()) this.#saveService(id)
@@ -226,21 +256,25 @@ export class Registry {
     replace(this.#checksByService, serviceId, checks.size > 0 ? checks : undefined)
   }
 
-  /** Publishes a service, or for `''` the node's checks. */
-  #publish(id: string, [limit = 0, ...shorter]: readonly number[] = OUTPUT_LIMITS): void {
+  #measure(id: string, meta = this.#nodeMeta): Reservation | undefined {
+    const service = this.service(id)
+    const checks = this.checks(id).map(({ definition }) => definition)
+    return id === '' ? measure({ meta }, checks) : service && measure({ service }, checks)
+  }
+
+  /** Publishes a service, or for `''` the node's checks and, if given, its metadata. */
+  #publish(id: string, meta?: NodeMeta): void {
     const { catalog } = this.#context
     const service = this.service(id)
-    const checks = this.checks(id).map(({ published }) => ({ ...published, output: truncate(published.output, limit) }))
-    const length = checks.reduce((sum, { output }) => sum + output.length, 0)
-    if (length > MAX_OUTPUTS_BYTES) return this.#publish(id, shorter)
-    try {
-      if (id === '') catalog.updateNode({ checks })
+    const checks = this.#budget.fit(
+      id,
+      this.checks(id).map(({ published }) => published),
+    )
+    withReservedRoom(catalog, () => {
+      if (id === '') catalog.updateNode({ checks, ...(meta && { meta }) })
       else if (service === undefined) catalog.deregister(id)
       else catalog.register({ ...service, checks })
-    } catch (error) {
-      if (shorter.length === 0 || (error as HearsayError).code !== 'ERR_TOO_LARGE') throw error
-      this.#publish(id, shorter)
-    }
+    })
   }
 
   #onResult(check: RunningCheck, previous: HealthStatus): void {
@@ -259,6 +293,13 @@ export class Registry {
     this.#batchTimer = undefined
     for (const id of this.#unpublished) this.#orWarn(`publish the checks of "${id}"`, () => this.#publish(id))
     this.#unpublished.clear()
+  }
+
+  /** Brings a record of the journal up to date. */
+  #save(key: string): void {
+    const id = key.slice(key.indexOf('/') + 1)
+    if (key.startsWith('service/')) this.#saveService(id)
+    else this.saveCheck(id)
   }
 
   #saveService(id: string): void {

@@ -78,6 +78,8 @@ describe.concurrent('the routes of the agent’s services', () => {
       ['PUT agent/maintenance?enable=true'],
       ['PUT catalog/register', { Node: 'rds', Address: '10.0.0.1' }],
       ['PUT catalog/deregister', { Node: 'rds' }],
+      ['PUT agent/service/register', { Name: 'web', Check: { AliasService: 'db' } }],
+      ['PUT agent/check/register', { Name: 'x', ServiceID: 'web', AliasNode: 'rds' }],
       ['GET agent/service/db'],
       ['GET agent/health/service/id/db'],
       ['GET agent/health/service/name/db'],
@@ -86,6 +88,31 @@ describe.concurrent('the routes of the agent’s services', () => {
     for (const [request, body] of attempts) expect(await call(agent, request, body, secret), request).toMatch(/^403/)
     for (const list of ['services', 'checks'])
       expect(await call(agent, `GET agent/${list}`, undefined, secret)).not.toContain('db')
+  })
+
+  it('keep a token from reading the checks of others through its own', async () => {
+    const secret = 'a'.repeat(30)
+    const acl = { tokens: { web: { secret, rules: ['service:web*:write', 'node:a:read'] } }, anonymous: [] }
+    const agent = await start('a', { acl })
+    const register = (Check: object): Promise<string> =>
+      call(agent, 'PUT agent/service/register', { Name: 'web', Check }, secret)
+    const output = (): string => agent.services.check('service:web')?.output ?? ''
+    expect(await register({ AliasService: 'db' })).toMatch(/^403/)
+    expect(await register({ AliasService: 'web-1' })).toBe('200')
+    await agent.services.register({ name: 'db', id: 'web-1', checks: [{ name: 'SECRET', ttlMs: 60_000 }] })
+    await waitUntil('the alias has a result', () => output() !== '')
+    await new Promise((resolve) => setTimeout(resolve, 20)) // after the alias's timer
+    expect(output()).toMatch(/could not be found/)
+    await agent.services.register({ name: 'web-api', id: 'web-1' })
+    await waitUntil('the alias follows a readable service', () => output() === 'No checks found.')
+  })
+
+  it('give the requests of HTTP checks none of the rights of loopback', async () => {
+    const agent = await start('a')
+    const http = `http://${agent.httpAddress}/v1/catalog/services`
+    await agent.services.registerCheck({ name: 'spy', http, intervalMs: 100 })
+    await waitUntil('the check has run', () => agent.services.check('spy')?.output !== '')
+    expect(agent.services.check('spy')?.output).toContain('403')
   })
 })
 
@@ -114,6 +141,14 @@ describe.concurrent('external nodes', () => {
     await waitUntil('the node is gone', () => [b, c].every(({ node }) => node.catalog.view.node('rds') === undefined))
   })
 
+  it('are listed by a new agent as soon as its catalog is ready', async () => {
+    const a = await start('a')
+    await call(a, 'PUT catalog/register', rds('pg'))
+    const b = await start('b', { join: a.node.address })
+    await b.node.catalog.ready()
+    expect(listed(b)).toBe('pg')
+  })
+
   it('survive a restart, and are left unchanged by an invalid request', async () => {
     const first = await start('a', { dataDir: folder })
     await call(first, 'PUT catalog/register', rds('pg'))
@@ -124,5 +159,19 @@ describe.concurrent('external nodes', () => {
     expect(listed(first)).toBe('pg')
     await first.close()
     expect(listed(await start('a', { dataDir: folder }))).toBe('pg')
+  })
+})
+
+describe.concurrent('a seed with a data directory and no seeds of its own', () => {
+  it.each([
+    [true, 1],
+    [false, 0],
+  ])('after leave({ restart: %s }), first lists %i instances of the others', async (restart, count) => {
+    const dataDir = mkdtempSync(join(folder, 'seed-'))
+    const a = await start('a', { dataDir })
+    await start('b', { join: a.node.address, services: [{ name: 'web' }] })
+    await waitUntil('a lists the service', () => a.node.catalog.view.instances('web').length > 0)
+    await a.leave({ restart })
+    expect(await (await start('a', { dataDir })).node.catalog.discover('web')).toHaveLength(count)
   })
 })

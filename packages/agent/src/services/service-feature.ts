@@ -7,8 +7,8 @@ import type { ConsulRoute } from '../consul/route.ts'
 import type { AgentNode, AgentOptions } from '../options.ts'
 import { ServiceRoutes } from './agent-routes.ts'
 import { AgentServices } from './agent-services.ts'
+import { checkServiceOptions } from './budget.ts'
 import { externalNodeRoutes } from './catalog-routes.ts'
-import { toDefinitions } from './definitions.ts'
 import { ExternalNodes } from './external-nodes.ts'
 import { readJournal } from './journal.ts'
 import type { RegistryContext } from './registry.ts'
@@ -18,10 +18,10 @@ export type SavedServices = RegistryContext['saved']
 
 /**
  * Validates the options and reads the saved registrations, before the node exists, so that it announces them with its
- * first message. @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT` or `ERR_FILE`
+ * first message. @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_TOO_LARGE`, `ERR_CORRUPT` or `ERR_FILE`
  */
 export async function loadServices(options: AgentOptions): Promise<SavedServices> {
-  toDefinitions(options)
+  checkServiceOptions(options)
   if (options.dataDir === undefined) return undefined
   const path = join(options.dataDir, '.services') // store directories never start with a dot
   return { path, records: await readJournal(path) }

@@ -1,7 +1,7 @@
 import { type IncomingMessage, request } from 'node:http'
 import { request as requestTls } from 'node:https'
 import type { Check } from '../definitions.ts'
-import { type CheckResult, failure, MAX_OUTPUT_BYTES, socketOptions } from './probe.ts'
+import { CHECK_HEADER, type CheckResult, failure, MAX_OUTPUT_BYTES, socketOptions } from './probe.ts'
 
 const MAX_REDIRECTS = 10
 const REDIRECTS = [301, 302, 303, 307, 308]
@@ -51,7 +51,7 @@ function send(check: Check, hop: Hop, isSameOrigin: boolean, signal: AbortSignal
   return new Promise((resolve, reject) => {
     const outgoing = (url.protocol === 'https:' ? requestTls : request)(
       url,
-      { ...options, headers: { ...headers, ...length } },
+      { ...options, headers: { ...headers, ...length, [CHECK_HEADER]: '1' } },
       resolve,
     )
     let interim = 0

@@ -16,9 +16,12 @@ export type Probe = (check: Check, signal: AbortSignal) => Promise<CheckResult>
 /** The most output that a check keeps, in bytes. */
 export const MAX_OUTPUT_BYTES = 4096
 
-/** Shortens a text to a number of UTF-8 bytes, and marks the cut. */
+/** Marks the requests of HTTP checks, to which an agent does not grant the rights of loopback. */
+export const CHECK_HEADER = 'x-hearsay-check'
+
+/** Shortens a text to a number of UTF-8 bytes, and marks the cut. Halves of surrogate pairs are replaced. */
 export function truncate(text: string, maxBytes: number): string {
-  if (Buffer.byteLength(text) <= maxBytes) return text
+  if (Buffer.byteLength(text) <= maxBytes) return text.replace(/\p{Cs}/gu, '\ufffd')
   const mark = maxBytes > 32 ? ' ... (truncated)' : ''
   const { read } = new TextEncoder().encodeInto(text, new Uint8Array(maxBytes - mark.length))
   return Buffer.from(text.slice(0, read) + mark).toString() // a copy, which does not retain the long text

@@ -246,7 +246,7 @@ export interface Catalog {
   deregisterNode(name: string): boolean
   /**
    * Tells the cluster that the next `node.leave()` is a restart, during which the services keep running. They then stay
-   * listed and healthy for `restartGraceMs`, instead of being removed.
+   * listed and healthy for `restartGraceMs`, instead of being removed. A node with a `snapshot` rejoins its members.
    */
   announceRestart(): void
   /** Whether the first copy of the catalog has arrived. Until then, {@link view} is incomplete. */

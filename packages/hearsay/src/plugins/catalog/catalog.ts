@@ -8,6 +8,7 @@ import { entryBytes, type OwnerState } from '../../protocols/state/catalog/owner
 import { type CatalogEvent, MAX_ENTRY_BYTES, MAX_STATE_BYTES } from '../../protocols/state/catalog/protocol.ts'
 import type { Context } from '../shared/context.ts'
 import { Operation } from '../shared/pending-operations.ts'
+import { restartIntent } from '../shared/restart-intent.ts'
 import type {
   Catalog,
   CatalogView,
@@ -32,6 +33,10 @@ const ANNOUNCEMENT_MS = 300
 /** Implements `node.catalog`. */
 export class NodeCatalog implements Catalog {
   readonly view: CatalogView
+  /** @internal See {@link loadLocalNodes}. */
+  localNodeLoader: ((isInUse: boolean) => Promise<void> | undefined) | undefined
+  /** @internal See {@link withReservedRoom}. */
+  isRoomReserved = false
   readonly #context: Context
   readonly #layer: CatalogGossip
   readonly #listing: Listing
@@ -42,6 +47,9 @@ export class NodeCatalog implements Catalog {
   readonly #waiting = new Map<Operation, () => void>()
   /** The version of this node's entries before it announced a restart. */
   #announcedAfter: number | undefined
+  readonly #restart: { isAnnounced: boolean }
+  #hasLocalNodes = false
+  #isLoading = false
   #isLeaving = false
 
   constructor(
@@ -57,10 +65,23 @@ export class NodeCatalog implements Catalog {
     this.#listing = listing
     this.#graceMs = graceMs
     this.#rtt = rtt
-    this.#watches = new Watches(this.view, new Promise((resolve) => mounted.on('ready', () => resolve())))
-    mounted.on('ready', () => this.#waiting.forEach((resolve) => resolve()))
+    this.#restart = context.use(restartIntent())
+    const ready = new Promise<void>((resolve) => {
+      const onLoaded = (): void => {
+        this.#isLoading = false
+        resolve()
+        for (const wake of this.#waiting.values()) wake()
+      }
+      mounted.on('ready', () => {
+        const loading = this.localNodeLoader?.(listing.hasLocalNodes)
+        this.#isLoading = true
+        if (loading === undefined) onLoaded()
+        else void loading.then(onLoaded, onLoaded)
+      })
+    })
+    this.#watches = new Watches(this.view, ready)
     context.hook('start', () => {
-      this.#write([{ kind: 'restart', graceMs, isAnnounced: false }])
+      this.#writePolicy()
       this.updateNode({})
     })
     context.hook('leave', () => this.#leave())
@@ -72,7 +93,7 @@ export class NodeCatalog implements Catalog {
   }
 
   get isReady(): boolean {
-    return this.#layer.isReady
+    return this.#layer.isReady && !this.#isLoading
   }
 
   /** @internal */
@@ -132,6 +153,8 @@ export class NodeCatalog implements Catalog {
       this.#context.assertOpen()
       this.#listing.setLocal(node.name, { node, services })
       this.#delete(this.#keysOf(node.name))
+      this.#hasLocalNodes = true
+      if (!this.#isLeaving) this.#writePolicy()
       return
     }
     const records = services.map((service) => ({ kind: 'service', node: node.name, service }) as const)
@@ -148,9 +171,11 @@ export class NodeCatalog implements Catalog {
   }
 
   announceRestart(): void {
-    if (this.#graceMs === 0) return this.#context.assertOpen()
+    this.#context.assertOpen()
+    this.#restart.isAnnounced = true
+    if (this.#graceMs === 0) return
     const { version } = this.#layer.own
-    this.#write([{ kind: 'restart', graceMs: this.#graceMs, isAnnounced: true }])
+    this.#writePolicy()
     this.#announcedAfter ??= version
   }
 
@@ -185,6 +210,12 @@ export class NodeCatalog implements Catalog {
     this.#context.assertOpen()
     const query = { ...options, tags: [...(options.tags ?? [])] }
     return this.#watches.open(name, () => this.#select(name, query), options.signal)
+  }
+
+  #writePolicy(): void {
+    const [graceMs, hasLocalNodes] = [this.#graceMs, this.#hasLocalNodes]
+    const record = { kind: 'restart', graceMs, isAnnounced: this.#restart.isAnnounced, hasLocalNodes } as const
+    withReservedRoom(this, () => this.#write([record]))
   }
 
   #select(name: string, query: InstanceQuery): readonly ServiceInstance[] {
@@ -222,7 +253,8 @@ export class NodeCatalog implements Catalog {
     })
     // A new instance must leave room for the checks of the existing ones to change.
     const isNew = changes.some(({ key }) => sizeOf(key) === 0)
-    if (bytes > (isNew ? 1 : 1.5) * MAX_STATE_BYTES) throw tooLarge('this node’s entries', bytes, MAX_STATE_BYTES)
+    if (!this.isRoomReserved && bytes > (isNew ? 1 : 1.5) * MAX_STATE_BYTES)
+      throw tooLarge('this node’s entries', bytes, MAX_STATE_BYTES)
     this.#delete(removed)
     this.#context.run(() => {
       for (const { key, value } of changes) this.#layer.write(key, value)
@@ -257,6 +289,25 @@ export class NodeCatalog implements Catalog {
 /** Returns the entries that a node gossips, for a copy in a strong store. */
 export function ownEntries(catalog: Catalog): Readonly<Pick<OwnerState, 'version' | 'entries'>> {
   return (catalog as NodeCatalog).own
+}
+
+/** Exempts changes from the limit on all of a node's entries. The caller must keep its own within 1.5 times that limit. */
+export function withReservedRoom(catalog: Catalog, change: () => void): void {
+  const target = catalog as NodeCatalog
+  target.isRoomReserved = true
+  try {
+    change()
+  } finally {
+    target.isRoomReserved = false
+  }
+}
+
+/**
+ * Delays the catalog's readiness until the nodes that are listed with `gossip: false` are loaded.
+ * @param load - Called when the first copy has arrived, with whether any member lists such nodes. It must settle.
+ */
+export function loadLocalNodes(catalog: Catalog, load: NodeCatalog['localNodeLoader']): void {
+  ;(catalog as NodeCatalog).localNodeLoader = load
 }
 
 function tooLarge(what: string, bytes: number, maxBytes: number): HearsayError {

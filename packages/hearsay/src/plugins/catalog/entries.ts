@@ -10,6 +10,8 @@ export interface RestartPolicy {
   readonly graceMs: number
   /** Whether its next leave is a restart. */
   readonly isAnnounced: boolean
+  /** Whether it lists nodes that it does not gossip, which a starting member must get from elsewhere. */
+  readonly hasLocalNodes?: boolean
 }
 
 /** The content of one gossiped entry. A service and its checks are one entry, so that they change together. */
@@ -25,7 +27,8 @@ export function keyOf(node: string, serviceId = ''): string {
 
 /** Returns the key and the JSON value of a record. What the key holds, and what is empty, is left out of the value. */
 export function encodeRecord(record: CatalogRecord): readonly [key: string, json: string] {
-  if (record.kind === 'restart') return ['', JSON.stringify([record.graceMs, record.isAnnounced])]
+  if (record.kind === 'restart')
+    return ['', JSON.stringify([record.graceMs, record.isAnnounced, ...(record.hasLocalNodes ? [true] : [])])]
   if (record.kind === 'node') return [keyOf(record.node.name), compactJson({ ...record.node, name: '' })]
   const { service } = record
   const weights = service.weights.passing === 1 && service.weights.warning === 1 ? '' : service.weights
@@ -36,8 +39,13 @@ export function encodeRecord(record: CatalogRecord): readonly [key: string, json
 export function decodeRecord(key: string, json: string): CatalogRecord {
   const value: unknown = JSON.parse(json)
   if (key === '') {
-    const [graceMs, isAnnounced] = value as unknown[]
-    return { kind: 'restart', graceMs: checkGrace(graceMs), isAnnounced: isAnnounced === true }
+    const [graceMs, isAnnounced, marker] = value as unknown[]
+    return {
+      kind: 'restart',
+      graceMs: checkGrace(graceMs),
+      isAnnounced: isAnnounced === true,
+      hasLocalNodes: marker === true,
+    }
   }
   const [node = '', id = ''] = key.split('\n')
   if (key !== keyOf(node, id)) throw badOption('the key is malformed')

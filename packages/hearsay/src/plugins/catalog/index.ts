@@ -49,7 +49,7 @@ export function catalog(options: CatalogOptions = {}): Plugin<CatalogApi, never,
         const instances = { passing: 0, warning: 0, critical: 0 }
         for (const { name } of table.nodes()) for (const { status } of table.instancesOn(name)) instances[status]++
         const [nodes, services] = [table.nodes().length, table.services().size]
-        return { catalog: { isReady: layer.isReady, nodes, services, instances, restarting } }
+        return { catalog: { isReady: api.isReady, nodes, services, instances, restarting } }
       })
 
       const coordinates = context.use(serf())
@@ -57,7 +57,8 @@ export function catalog(options: CatalogOptions = {}): Plugin<CatalogApi, never,
         if (a === b) return 0
         return node.member(a) && node.member(b) && coordinates.rtt(a, b)
       }
-      return { catalog: new NodeCatalog(context, mounted, listing, graceMs, rtt) }
+      const api = new NodeCatalog(context, mounted, listing, graceMs, rtt)
+      return { catalog: api }
     },
   }
 }

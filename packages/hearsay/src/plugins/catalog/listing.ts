@@ -86,6 +86,12 @@ export class Listing {
     return [...this.#owners].flatMap(([name, owner]) => (isRestarting(owner) ? [name] : []))
   }
 
+  /** Whether any member lists nodes that it does not gossip. */
+  get hasLocalNodes(): boolean {
+    this.#flush()
+    return [...this.#owners.values()].some(({ restart }) => restart.hasLocalNodes)
+  }
+
   /** Call when a member's state or status has changed. A burst of changes is processed once. */
   invalidate(member: string): void {
     if (this.#changedOwners.size === 0) this.#context.host.afterCallback(() => this.#flush())

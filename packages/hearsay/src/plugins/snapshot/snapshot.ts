@@ -4,6 +4,7 @@ import { fileError } from '../../host/file-error.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { SerfMember } from '../../protocols/membership/serf/events.ts'
 import { deliveryLog } from '../serf/delivery-log.ts'
+import { restartIntent } from '../shared/restart-intent.ts'
 import { FormerMembers } from './former-members.ts'
 import { readSnapshot } from './read-snapshot.ts'
 import { SnapshotFile } from './snapshot-file.ts'
@@ -23,6 +24,8 @@ export class Snapshot {
   readonly #file: SnapshotFile | undefined
   /** The members from the file that this instance has not seen, oldest first. */
   readonly #unconfirmed = new Set<string>()
+  /** Set during an announced restart. The members are kept, because they may be restarting too. */
+  #isRestarting = false
 
   /** @param rejoins - Whether the node rejoins its cluster on restart even after a graceful leave. */
   constructor(context: PluginContext, path: string, rejoins: boolean) {
@@ -62,7 +65,11 @@ export class Snapshot {
       if (this.#file === undefined) deliver()
       else this.#file.afterWrite(deliver)
     }
-    this.#context.hook('leave', () => this.#record('leave'))
+    const restart = this.#context.use(restartIntent())
+    this.#context.hook('leave', () => {
+      this.#isRestarting = restart.isAnnounced
+      if (!this.#isRestarting) this.#record('leave')
+    })
     this.#context.hook('close', () => this.#file?.close())
   }
 
@@ -85,7 +92,7 @@ export class Snapshot {
   }
 
   #onGone({ node }: SerfMember): void {
-    if (this.#state.alive.has(node)) this.#record(`not-alive: ${node}`)
+    if (this.#state.alive.has(node) && !this.#isRestarting) this.#record(`not-alive: ${node}`)
     this.#advance('clock', this.#context.membership.serf.layer.clocks.member - 1)
   }
 

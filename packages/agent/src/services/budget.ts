@@ -1,0 +1,136 @@
+import { HearsayError } from 'hearsay'
+import { encodeRecord, MAX_ENTRY_BYTES, MAX_STATE_BYTES, toNode, toService } from 'hearsay/internal'
+import { errorMessage } from 'hearsay/internal/base'
+import type { HealthCheck } from 'hearsay/plugins'
+import type { LocalService, ServiceOptions } from './api.ts'
+import { type Check, maintenanceCheck, reject, toDefinitions } from './definitions.ts'
+import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
+
+/** What a service, or the node, needs in the catalog. */
+export interface Reservation {
+  /** Its size with all checks critical and in maintenance mode, but without outputs and notes. */
+  readonly bytes: number
+  readonly services: number
+  readonly checks: number
+}
+
+const MAX_SERVICES = 10_000
+const MAX_CHECKS = 10_000
+/** For the node's id and addresses. */
+const NODE_BYTES = 1024
+/** For an entry's overhead, and the node's name in its key. */
+const KEY_BYTES = 272
+/** For all outputs and notes. The catalog lets a node exceed its limit by this much. */
+const MAX_TEXT_BYTES = MAX_STATE_BYTES / 2
+const TEXT_LIMITS = [MAX_OUTPUT_BYTES, 256]
+
+/**
+ * Divides the room in the catalog between services, by id, and the node, as `''`. Admission does not depend on statuses
+ * or outputs, so whatever was accepted can always be published, also after a restart.
+ */
+export class CatalogBudget {
+  readonly #reservations = new Map<string, Reservation>()
+  #total: Reservation = { bytes: 0, services: 0, checks: 0 }
+  readonly #texts = new Map<string, number>()
+  #textBytes = 0
+
+  /** Replaces or removes reservations, all or none. `onAccepted` can veto by throwing. @throws {HearsayError} `ERR_TOO_LARGE` */
+  reserve(changes: ReadonlyMap<string, Reservation | undefined>, onAccepted?: () => void): void {
+    let { bytes, services, checks } = this.#total
+    const add = (id: string, each: Reservation | undefined, sign: number): void => {
+      if (each === undefined) return
+      bytes += sign * (each.bytes + KEY_BYTES + Buffer.byteLength(id))
+      services += sign * each.services
+      checks += sign * each.checks
+    }
+    for (const [id, reservation] of changes) {
+      add(id, this.#reservations.get(id), -1)
+      add(id, reservation, 1)
+    }
+    if (services > MAX_SERVICES || checks > MAX_CHECKS)
+      throw new HearsayError(
+        'ERR_TOO_LARGE',
+        `an agent may have at most ${MAX_SERVICES} services and ${MAX_CHECKS} checks`,
+      )
+    checkSize('the services of this agent', bytes, MAX_STATE_BYTES)
+    onAccepted?.()
+    this.#total = { bytes, services, checks }
+    for (const [id, reservation] of changes)
+      if (reservation === undefined) this.#reservations.delete(id)
+      else this.#reservations.set(id, reservation)
+  }
+
+  /** Returns checks whose outputs and notes fit in the remaining room, and takes that room. */
+  fit(id: string, checks: readonly HealthCheck[]): HealthCheck[] {
+    this.#textBytes -= this.#texts.get(id) ?? 0
+    this.#texts.delete(id)
+    const room = Math.min(MAX_ENTRY_BYTES - (this.#reservations.get(id)?.bytes ?? 0), MAX_TEXT_BYTES - this.#textBytes)
+    const shorten = (limit: number): HealthCheck[] =>
+      checks.map((check) => ({ ...check, output: truncate(check.output, limit), notes: truncate(check.notes, limit) }))
+    for (const limit of TEXT_LIMITS) {
+      const shortened = shorten(limit)
+      const bytes = Buffer.byteLength(JSON.stringify(shortened.map(({ output, notes }) => output + notes).join('')))
+      if (bytes > room) continue
+      if (checks.length > 0) this.#texts.set(id, bytes)
+      this.#textBytes += this.#texts.get(id) ?? 0
+      return shortened
+    }
+    return shorten(0)
+  }
+}
+
+/**
+ * Measures a service or, given its metadata, the node.
+ * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE` if the catalog would refuse it.
+ */
+export function measure(
+  owner: { readonly service: LocalService } | { readonly meta: Readonly<Record<string, string>> },
+  definitions: readonly Check[],
+): Reservation {
+  const service = 'service' in owner ? owner.service : undefined
+  const what = service ? `service "${service.id}"` : 'the metadata and checks of the node'
+  const own = definitions.filter(({ type }) => type !== 'maintenance')
+  const checks = [...own, maintenanceCheck(service?.id ?? '')].map(
+    ({ id, name, type }) => ({ id, name, type, status: 'critical' }) as const,
+  )
+  let json: string
+  try {
+    ;[, json] = encodeRecord(
+      service
+        ? { kind: 'service', node: '', service: toService({ ...service, checks }) }
+        : { kind: 'node', node: toNode({ ...owner, name: '-', address: '-', checks }) },
+    )
+  } catch (error) {
+    reject(`Invalid ${what}: ${errorMessage(error)}`)
+  }
+  const bytes = Buffer.byteLength(json) + (service ? 0 : NODE_BYTES)
+  checkSize(what, bytes, MAX_ENTRY_BYTES)
+  return { bytes, services: service ? 1 : 0, checks: own.length }
+}
+
+/** Validates the agent's services and checks, and that they fit. @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE` */
+export function checkServiceOptions(options: ServiceOptions): void {
+  const { services, checks } = toDefinitions(options)
+  const checksOf = groupByService(checks)
+  const reservations = new Map([['', measure({ meta: options.nodeMeta ?? {} }, checksOf.get('') ?? [])]])
+  for (const service of services) reservations.set(service.id, measure({ service }, checksOf.get(service.id) ?? []))
+  new CatalogBudget().reserve(reservations)
+}
+
+/** Groups checks by the id of their service. */
+export function groupByService(checks: readonly Check[]): Map<string, Check[]> {
+  const groups = new Map<string, Check[]>()
+  for (const check of checks)
+    if (groups.has(check.serviceId)) groups.get(check.serviceId)?.push(check)
+    else groups.set(check.serviceId, [check])
+  return groups
+}
+
+function checkSize(what: string, bytes: number, maxBytes: number): void {
+  const advice = 'use fewer or shorter tags, meta values and checks'
+  if (bytes > maxBytes)
+    throw new HearsayError(
+      'ERR_TOO_LARGE',
+      `${what} would take ${bytes} bytes in the catalog, but the limit is ${maxBytes}: ${advice}`,
+    )
+}
