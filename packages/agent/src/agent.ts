@@ -403,7 +403,7 @@ function namesByStatus(members: readonly Member[]): StatusResponse['members'] {
 function defaultKeyring({ dataDir, key = [] }: AgentOptions): string | undefined {
   const keys = [key]
     .flat()
-    .map((each) => (isUint8Array(each) ? Buffer.from(each).toString('base64') : String(each).trim()))
+    .map((each: unknown) => (isUint8Array(each) ? Buffer.from(each).toString('base64') : String(each).trim()))
   if (dataDir === undefined || keys.length === 0) return undefined
   return join(dataDir, `.keyring-${createHash('sha256').update(keys.join()).digest('hex').slice(0, 8)}`)
 }
