@@ -3,6 +3,7 @@ import { checkOptionTypes } from 'hearsay/internal'
 import type { HealthStatus } from 'hearsay/plugins'
 import type { CheckDefinition, LocalCheck, LocalService, ServiceDefinition, ServiceOptions } from './api.ts'
 import { maintenanceCheck, reject, toCheck, toDefinitions, toService, uniqueIds } from './definitions.ts'
+import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
 import { type Change, Registry, type RegistryContext } from './registry.ts'
 
 /**
@@ -169,7 +170,7 @@ export class AgentServices {
     if (typeof isEnabled !== 'boolean') reject('the first argument of setMaintenance() must be true or false')
     checkOptionTypes(options, { serviceId: ['string'], reason: ['string'] })
     if (options.serviceId !== undefined) this.#assertService(options.serviceId)
-    const check = maintenanceCheck(options.serviceId ?? '', options.reason)
+    const check = maintenanceCheck(options.serviceId ?? '', truncate(options.reason ?? '', MAX_OUTPUT_BYTES))
     const { id } = check
     await this.#apply(isEnabled ? { checks: this.check(id) ? [] : [check] } : { removedChecks: [id] })
   }

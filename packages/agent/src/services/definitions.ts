@@ -5,7 +5,6 @@ import { errorMessage, utf8Length } from 'hearsay/internal/base'
 import * as v from 'valibot'
 import { validate } from '../http/validate.ts'
 import type { CheckDefinition, LocalService, ServiceDefinition, ServiceOptions } from './api.ts'
-import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
 
 /** A validated check. */
 export interface Check extends CheckDefinition {
@@ -157,8 +156,7 @@ export function toCheck(definition: CheckDefinition, defaults?: { id: string; na
 export function maintenanceCheck(serviceId: string, reason?: string): Check {
   const [id, scope] = serviceId ? [SERVICE_MAINTENANCE + serviceId, 'Service'] : [NODE_MAINTENANCE, 'Node']
   const fallback = `Maintenance mode is enabled for this ${scope.toLowerCase()}, but no reason was provided. This is a default message.`
-  const notes = truncate(reason || fallback, MAX_OUTPUT_BYTES)
-  return { id, name: `${scope} Maintenance Mode`, serviceId, notes, type: 'maintenance' }
+  return { id, name: `${scope} Maintenance Mode`, serviceId, notes: reason || fallback, type: 'maintenance' }
 }
 
 /** Returns whether a check id stands for maintenance mode. */

@@ -39,7 +39,7 @@ export class ExternalNodes {
     this.#node = node
     this.#folder = folder
     this.#warn = warn
-    loadLocalNodes(node.catalog, (isInUse) => (isInUse ? this.#load() : this.#opening?.then(() => {})))
+    loadLocalNodes(node.catalog, (isInUse) => (isInUse ? this.#load() : this.#opening))
     invitationsOf(node).accept(STORE, () =>
       this.#open().catch((error: unknown) => {
         this.#report('open their store', error)

@@ -22,15 +22,19 @@ const TTL = { ttlMs: 3_600_000, status: 'passing' } as const
 const statusOf = ({ node }: Agent, name: string): string | undefined => node.catalog.view.instances(name)[0]?.status
 const tagsOf = (bytes: number): string[] => 'x'.repeat(bytes).match(/.{1,4000}/g) ?? []
 
+const isAccepted = (change: Promise<void>): Promise<boolean> =>
+  change.then(
+    () => true,
+    () => false,
+  )
+
 /** Registers with the largest size that is accepted. */
 async function largest(register: (bytes: number) => Promise<void>, max: number): Promise<void> {
   let [low, high] = [0, max]
   while (high - low > 1) {
     const middle = (low + high) >> 1
-    await register(middle).then(
-      () => (low = middle),
-      () => (high = middle),
-    )
+    if (await isAccepted(register(middle))) low = middle
+    else high = middle
   }
   expect(high).toBeLessThan(max)
 }
@@ -68,7 +72,7 @@ describe('an accepted service', () => {
     const agent = await start(options)
     await agent.services.register({ name: 'web', checks: [TTL] })
     for (let [index, bytes] = [0, 60_000]; bytes > 100; index++)
-      await agent.services.register({ name: `more${index}`, tags: tagsOf(bytes) }).catch(() => (bytes >>= 2))
+      if (!(await isAccepted(agent.services.register({ name: `more${index}`, tags: tagsOf(bytes) })))) bytes >>= 2
     await agent.services.updateCheck('service:web', 'critical', 'x'.repeat(4000))
     await agent.close()
     const restarted = await start(options)

@@ -34,7 +34,7 @@ const ANNOUNCEMENT_MS = 300
 export class NodeCatalog implements Catalog {
   readonly view: CatalogView
   /** @internal See {@link loadLocalNodes}. */
-  localNodeLoader: ((isInUse: boolean) => Promise<void> | undefined) | undefined
+  localNodeLoader: ((isInUse: boolean) => Promise<unknown> | undefined) | undefined
   /** @internal See {@link withReservedRoom}. */
   isRoomReserved = false
   readonly #context: Context
