@@ -1,4 +1,4 @@
-/** Cluster membership, failure detection, pub/sub and replicated state for Node.js, without a broker. */
+/** Cluster membership, failure detection, pub/sub, replicated state and service discovery for Node.js, without a broker. */
 export { OptionError } from './base/option-error.ts'
 export type { Overrides } from './base/overrides.ts'
 export { PLAIN_SWIM, PROFILES, type ProfileName, type SwimOptions } from './protocols/membership/swim/options.ts'
