@@ -17,7 +17,7 @@ const UNCHANGING: IndexSource = { index: () => 1, subscribe: () => () => {} }
 const MEMBER_STATUS = { alive: 1, suspect: 1, leaving: 2, left: 3, failed: 4 } as const
 
 /** Converts a member to Consul's format. `consul members` fills its columns from the added tags. */
-export function memberJson(member: Member, datacenter: string): object {
+export function memberJson(member: Member, datacenter: string, isWan = false): object {
   const Tags = {
     role: 'node',
     dc: datacenter,
@@ -25,6 +25,7 @@ export function memberJson(member: Member, datacenter: string): object {
     build: `${CONSUL_VERSION}:hearsay`,
     vsn: '2',
     ...member.tags,
+    ...(isWan && { role: 'consul' }), // the command shows no datacenter for a role that it does not know
   }
   return { ...memberBody(member), Addr: member.host, Tags, Status: MEMBER_STATUS[member.status] }
 }
@@ -47,7 +48,7 @@ export function clusterRoutes(api: ConsulContext, { node }: ConsulTarget): Consu
     // Coordinates change with every probe, so a blocking query returns the latest ones at its timeout.
     return api.blocking.run(request, UNCHANGING, () => {
       const json = names.flatMap((Node) => {
-        const coordinate = request.permissions.allows('node', Node, 'read') ? node.coordinate(Node) : undefined
+        const coordinate = request.permissions.allows('node', Node, 'read') ? node.coordinate(name) : undefined
         return coordinate === undefined ? [] : [{ Node, Segment: '', Coord: coordinateBody(coordinate) }]
       })
       return request.rest !== '' && json.length === 0 ? { status: 404 } : { json }
@@ -62,7 +63,7 @@ export function clusterRoutes(api: ConsulContext, { node }: ConsulTarget): Consu
     read('/v1/agent/members', false, (request) =>
       (booleanParam(request, 'wan') ? (api.wan()?.members() ?? []) : node.members())
         .filter(({ name }) => request.permissions.allows('node', name, 'read'))
-        .map((member) => memberJson(member, datacenter)),
+        .map((member) => memberJson(member, datacenter, booleanParam(request, 'wan'))),
     ),
     { methods: ['GET'], path: '/v1/coordinate/nodes', isForwarded: true, handle: (r) => coordinates(r, allNames()) },
     {
@@ -97,9 +98,10 @@ function poolOf(request: ConsulRequest, node: HearsayNode, api: ConsulContext): 
 
 function wanCoordinates(wan: HearsayNode | undefined): object[] {
   const datacenters = new Map<string, object[]>()
-  for (const { name: Node, tags } of wan?.members() ?? []) {
-    const coordinate = wan?.coordinate(Node)
+  for (const { name, tags } of wan?.members() ?? []) {
+    const coordinate = wan?.coordinate(name)
     if (coordinate === undefined || tags['dc'] === undefined) continue
+    const Node = name.replace(/\.[^.]*$/, '') // without the datacenter, as `consul rtt -wan` expects
     const others = datacenters.get(tags['dc']) ?? []
     datacenters.set(tags['dc'], [...others, { Node, Segment: '', Coord: coordinateBody(coordinate) }])
   }

@@ -47,8 +47,8 @@ afterAll(() => Promise.all(agents.map((agent) => agent.close())))
 describe('an agent in a federation', () => {
   test('lists the WAN pool', async () => {
     expect(await (await ask(gateway, 'agent/members?wan=1')).json()).toMatchObject([
-      { Name: 'gateway.dc1', Tags: { dc: 'dc1' } },
-      { Name: 'remote.dc2', Tags: { dc: 'dc2' } },
+      { Name: 'gateway.dc1', Tags: { dc: 'dc1', role: 'consul' } },
+      { Name: 'remote.dc2', Tags: { dc: 'dc2', role: 'consul' } },
     ])
     const metrics = await (await fetch(`http://${gateway.httpAddress}/metrics`)).text()
     expect(metrics).toContain('hearsay_federation_gateways{datacenter="dc2"} 1')
@@ -113,6 +113,12 @@ describe('an agent in a federation', () => {
     expect(await resolver.resolve4('remote.node.dc2.consul')).toEqual(['127.0.0.1'])
     await expect(resolver.resolve4('reports.service.dc1.consul')).rejects.toMatchObject({ code: 'ENOTFOUND' })
     await expect(resolver.resolve4('reports.service.dc9.consul')).rejects.toMatchObject({ code: 'ESERVFAIL' })
+  })
+
+  test('names the coordinates of gateways without their datacenter', async () => {
+    const coordinates = (): Promise<string> => text(ask(gateway, 'coordinate/datacenters'))
+    await waitUntil('a gateway has been probed', async () => (await coordinates()) !== '200 []')
+    expect(await coordinates()).toMatch(/"Node":"(gateway|remote)"/)
   })
 
   test('answers for a replicated service of a lost datacenter, with its age, until the copy expires', async () => {
