@@ -48,7 +48,7 @@ export function clusterRoutes(api: ConsulContext, { node }: ConsulTarget): Consu
     // Coordinates change with every probe, so a blocking query returns the latest ones at its timeout.
     return api.blocking.run(request, UNCHANGING, () => {
       const json = names.flatMap((Node) => {
-        const coordinate = request.permissions.allows('node', Node, 'read') ? node.coordinate(name) : undefined
+        const coordinate = request.permissions.allows('node', Node, 'read') ? node.coordinate(Node) : undefined
         return coordinate === undefined ? [] : [{ Node, Segment: '', Coord: coordinateBody(coordinate) }]
       })
       return request.rest !== '' && json.length === 0 ? { status: 404 } : { json }
