@@ -64,6 +64,17 @@ export class KvAgent {
     return status === 404 ? undefined : (JSON.parse(text) as Pair[])[0]
   }
 
+  /** Writes numbered keys directly to the strong store. */
+  async fill(prefix: string, count: number, valueBytes: number): Promise<void> {
+    const value = Buffer.alloc(valueBytes, 'v')
+    const puts = Array.from(
+      { length: count },
+      (_, at) => ({ type: 'put', key: `consul/kv/${prefix}${at}`, value }) as const,
+    )
+    while (puts.length > 0)
+      await this.agent.strongStore?.transact({ operations: puts.splice(0, valueBytes > 4096 ? 1 : 128) })
+  }
+
   /** Creates a session, by default without a lock delay, and returns its id. */
   async session(settings: object = {}): Promise<string> {
     return (JSON.parse(await this.text('PUT session/create', { LockDelay: '0s', ...settings })) as { ID: string }).ID

@@ -51,6 +51,16 @@ export const STRONG_STORE_CONTRACT: Readonly<Record<string, (subject: ContractSu
     expect((await b.read({ key: 'key' })).entries).toMatchObject([{ createRevision: again, value: { length: 0 } }])
   },
 
+  async 'reads keys without their values, a page at a time'({ a }) {
+    const modRevision = await write(a, ...['a', 'p/1', 'p/10', 'p/2', 'p/3', 'q'].map((key) => put(key, 'value')))
+    const page = { type: 'get', prefix: 'p/', keysOnly: true, limit: 2 } as const
+    const { results } = await a.transact({ operations: [page, { ...page, after: 'p/1' }, { ...page, after: 'p/20' }] })
+    expect(results.map((entries) => entries.map(({ key }) => key).join())).toEqual(['p/1,p/10', 'p/10,p/2', 'p/3'])
+    expect(results[2]).toMatchObject([{ modRevision, value: { length: 0 } }])
+    for (const bad of [{ limit: 0 }, { limit: 1.5 }, { after: 'a' }])
+      await expect(a.transact({ operations: [{ ...page, ...bad }] })).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
+  },
+
   async 'selects and deletes prefixes, in the order of UTF-8'({ a }) {
     const keys = ['a', 'a/', 'a/\0', 'a/\uffff', 'a/😀', 'a0', 'b'.repeat(4096)]
     await write(a, ...keys.toReversed().map((key) => put(key)))

@@ -8,19 +8,19 @@ import type { Listing, Watchable } from './entry.ts'
 export function blockingRead<T>(
   blocking: BlockingQueries,
   request: ConsulRequest,
-  [data, range]: readonly [Watchable<T>, StrongRange],
+  [data, range, read = data.read]: readonly [Watchable<T>, StrongRange, (Watchable<T>['read'] | undefined)?],
   render: (entries: readonly T[]) => ConsulResponse,
 ): Promise<ConsulResponse> {
   const seen = Number(uint64Param(request, 'index') ?? 0)
   let changed: Listing<T> | undefined // a waiting request keeps no values
   const index = async (): Promise<number> => {
-    const listing = changed ?? (await data.read(range))
+    const listing = changed ?? (await read(range))
     if (listing.index === seen || (listing.index < seen && seen <= (data.newestIndex ?? 0))) return seen
     changed = listing
     return listing.index
   }
   return blocking.run(request, { index, subscribe: (wake) => data.subscribe(range, wake) }, async () => {
-    const listing = changed ?? (await data.read(range))
+    const listing = changed ?? (await read(range))
     const response = render(listing.entries)
     const isDefaultStrong = data.newestIndex !== undefined && !request.query.has('consistent')
     const consistency =

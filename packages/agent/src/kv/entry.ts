@@ -25,7 +25,7 @@ export interface Listing<T> {
 
 /** Data that supports blocking queries. */
 export interface Watchable<T> {
-  read(range: StrongRange): Promise<Listing<T>>
+  readonly read: (range: StrongRange) => Promise<Listing<T>>
   /** Calls a listener when the range may have changed. Returns a function that removes the listener. */
   subscribe(range: StrongRange, listener: () => void): () => void
   /** The highest index of any range. Only set if indexes mean the same on all agents. */

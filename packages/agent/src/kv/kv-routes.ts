@@ -27,7 +27,8 @@ function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> 
   // A token that can read no key at all gets an error instead of a list that looks empty.
   if (!isTree || !hasRuleFor(permissions, 'kv')) permissions.require('kv', rest, 'read')
   if (isConsistentRead(request)) requireStrong(target, 'Consistent reads')
-  return blockingRead(target.blocking, request, [target.strong?.kv ?? target.gossip, range], (entries) => {
+  const read = query.has('keys') ? target.strong?.kv.readKeys : undefined
+  return blockingRead(target.blocking, request, [target.strong?.kv ?? target.gossip, range, read], (entries) => {
     const visible = entries.filter(({ key }) => permissions.allows('kv', key, 'read'))
     const headers = aclFilterHeader(visible.length < entries.length)
     const [first] = visible

@@ -1,14 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Catalog, CatalogView, StrongEntry, StrongStore } from 'hearsay/plugins'
+import { KEYS, restartPolicy } from '../strong/catalog-keys.ts'
 import { type Session, type Sessions, type SessionSettings, toSession, validKey } from './sessions.ts'
-import { FOLDERS } from './strong-reader.ts'
+import { FOLDERS, judgeKey, readAll } from './strong-reader.ts'
 
 const PRESENCE_TTL_MS = 5000
 const PRESENCE_INTERVAL_MS = 1500
 const RETRY_MS = 1000
 
 /** Returns why a session's node and checks do not allow it to exist, or undefined if they do. */
-export function bindingProblem(view: CatalogView, session: SessionSettings): string | undefined {
+export function bindingProblem(view: CatalogView, session: Omit<SessionSettings, 'graceMs'>): string | undefined {
   const node = view.node(session.node)
   if (node === undefined) return 'Missing node registration'
   const checks = [...node.checks, ...view.instancesOn(node.name).flatMap((instance) => instance.checks)]
@@ -25,6 +26,7 @@ export function bindingProblem(view: CatalogView, session: SessionSettings): str
  *
  * The agent that created a session judges it, and keeps a presence key alive in the strong store. The other agents judge
  * it only once that key has expired. Otherwise one agent that is cut off from gossip would end all sessions.
+ * A node that this agent has never seen may be running or restarting, so the store decides whether it is gone.
  */
 export class SessionMonitor {
   readonly #store: StrongStore
@@ -36,6 +38,10 @@ export class SessionMonitor {
   readonly #known = new Map<string, Session>()
   readonly #keys = new Set<string>()
   readonly #ending = new Set<string>()
+  /** The sessions whose node this agent has seen in the catalog. */
+  readonly #seen = new WeakSet<Session>()
+  /** How long each unknown node has been absent from the store, in milliseconds. Negative while it is not. */
+  readonly #absences = new Map<string, number>()
   #lease: string | undefined
   #announcing: Promise<void> | undefined
   #timer: NodeJS.Timeout | undefined
@@ -46,6 +52,11 @@ export class SessionMonitor {
     this.#catalog = catalog
     this.#agent = agent
     this.#signal = signal
+  }
+
+  /** This agent's restart grace period. */
+  get graceMs(): number {
+    return restartPolicy(this.#catalog).graceMs
   }
 
   /** Runs until the signal aborts. */
@@ -70,11 +81,11 @@ export class SessionMonitor {
 
   #renew(): Promise<void> {
     const renew = async (): Promise<void> => {
-      const isPresent = this.#keys.has(presenceKey(this.#agent))
+      const isPresent = this.#keys.has(judgeKey(this.#agent))
       if (this.#lease !== undefined && (await this.#store.renewLease(this.#lease)) && isPresent) return
       const { id: lease } = await this.#store.grantLease(PRESENCE_TTL_MS)
       await this.#store.transact({
-        operations: [{ type: 'put', key: presenceKey(this.#agent), value: Buffer.of(), lease }],
+        operations: [{ type: 'put', key: judgeKey(this.#agent), value: Buffer.of(), lease }],
       })
       this.#lease = lease
     }
@@ -117,8 +128,31 @@ export class SessionMonitor {
   #mustEnd(session: Session): boolean {
     if (this.#signal.aborted) return false
     if (!this.#keys.has(validKey(session.id))) return true
-    if (session.agent !== this.#agent && this.#keys.has(presenceKey(session.agent))) return false
-    return bindingProblem(this.#catalog.view, session) !== undefined
+    if (this.#catalog.view.node(session.node) !== undefined) this.#seen.add(session)
+    if (!this.#isJudge(session)) return false
+    if (this.#seen.has(session)) return bindingProblem(this.#catalog.view, session) !== undefined
+    if (!this.#absences.has(session.node)) void this.#measureAbsence(session.node)
+    return (this.#absences.get(session.node) ?? -1) >= session.graceMs
+  }
+
+  #isJudge({ agent }: Session): boolean {
+    return agent === this.#agent || !this.#keys.has(judgeKey(agent))
+  }
+
+  /** Counts reads instead of time, so that neither an outage of the store nor a pause counts as an absence. */
+  async #measureAbsence(node: string): Promise<void> {
+    const ranges = [KEYS.presence, KEYS.external].map((folder) => ({ key: folder + node }))
+    const isWaiting = (session: Session): boolean =>
+      session.node === node && this.#isJudge(session) && !this.#seen.has(session)
+    this.#absences.set(node, -RETRY_MS)
+    for (let absentMs = -RETRY_MS; !this.#signal.aborted && [...this.#known.values()].some(isWaiting); ) {
+      const read = await readAll(this.#store, ranges).catch(() => undefined)
+      absentMs = read?.entries.size === 0 ? absentMs + RETRY_MS : -RETRY_MS
+      this.#absences.set(node, absentMs)
+      this.#review(isWaiting)
+      await this.#pause(RETRY_MS)
+    }
+    this.#absences.delete(node)
   }
 
   /** The session's own agent acts at once, even if the check recovers. The others wait, so that few of them act. */
@@ -138,8 +172,4 @@ export class SessionMonitor {
   #pause(delayMs: number): Promise<void> {
     return sleep(Math.ceil(delayMs), undefined, { ref: false })
   }
-}
-
-function presenceKey(agent: string): string {
-  return `${FOLDERS.session}@${agent}`
 }

@@ -50,10 +50,10 @@ async function create(target: KvTarget, request: ConsulRequest): Promise<ConsulR
   const problem = bindingProblem(await target.catalog(), settings)
   if (problem !== undefined) throw new ConsulError(500, problem)
   await monitor.announce()
-  return { json: { ID: await sessions.create(settings, ttlMs) } }
+  return { json: { ID: await sessions.create({ ...settings, graceMs: monitor.graceMs }, ttlMs) } }
 }
 
-function readSettings(body: JsonFields, agent: string): SessionSettings {
+function readSettings(body: JsonFields, agent: string): Omit<SessionSettings, 'graceMs'> {
   const node = body.string('Node') ?? agent
   const behavior = body.string('Behavior') || 'release'
   const [checks, nodeChecks] = [body.strings('Checks'), body.strings('NodeChecks')]

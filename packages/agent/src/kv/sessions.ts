@@ -6,7 +6,7 @@ import { toKvEntry } from './commit-plan.ts'
 import { encodeValue, type Listing, type Watchable } from './entry.ts'
 import { retryConflicts } from './retry.ts'
 import { shareReads } from './shared-reads.ts'
-import { FOLDERS, MAX_OPERATIONS, readAll, StrongReader } from './strong-reader.ts'
+import { FOLDERS, MAX_OPERATIONS, readAll, readKeys, StrongReader } from './strong-reader.ts'
 
 /** The settings of a new session. */
 export interface SessionSettings {
@@ -14,6 +14,8 @@ export interface SessionSettings {
   readonly node: string
   /** The agent that created the session, and that watches its node and checks. */
   readonly agent: string
+  /** That agent's restart grace period. */
+  readonly graceMs: number
   readonly behavior: 'release' | 'delete'
   readonly lockDelayNs: number
   /** As the client wrote it. */
@@ -116,6 +118,14 @@ export class Sessions implements Watchable<Session> {
       isStale ||= invalid.length > 0
     }
     return isStale
+  }
+
+  /** Releases the locks of all invalid sessions, for requests that do not read the values that name the holders. */
+  async releaseAllInvalid(): Promise<void> {
+    const { entries } = await readKeys(this.#store, { prefix: FOLDERS.session })
+    const names = new Set(entries.map(({ key }) => key.slice(FOLDERS.session.length)))
+    const invalid = [...names].filter((name) => !/[@/]/.test(name) && !names.has(`${name}/valid`))
+    await Promise.all(invalid.map((id) => this.#release(id, [])))
   }
 
   /** @param seenKeys - Locks to release even if the session's records were removed from the store by hand. */

@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest'
 import { KvAgent, type Pair } from '../../../../test/support/kv-agents.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { SessionMonitor } from './session-monitor.ts'
+import { Sessions } from './sessions.ts'
 
 const STRONG = { strongStore: { embedded: 'a' } }
 
@@ -227,6 +228,18 @@ describe('sessions', () => {
     expect(await a.text(`GET session/info/${id}?index=${index}&wait=100ms`)).toContain(id)
   })
 
+  it('are not ended during a restart by an agent that is cut off from their node', async () => {
+    const [a, b] = await startPair()
+    const id = await b.session()
+    const [presence] = (await storeOf(a).read({ key: 'consul/session/@b' })).entries
+    await b.agent.leave({ restart: true })
+    vi.spyOn(Math, 'random').mockReturnValue(0)
+    vi.spyOn(a.agent.node.catalog.view, 'node').mockReturnValue(undefined)
+    await storeOf(a).revokeLease(presence?.lease ?? '')
+    const { index } = await a.call(`GET session/info/${id}`)
+    expect(await a.text(`GET session/info/${id}?index=${index}&wait=400ms`)).toContain(id)
+  })
+
   it('are not ended by an agent that does not see their node, while their own agent runs', async () => {
     const [a, b] = await startPair()
     const [id, own] = [await b.session(), await a.session()]
@@ -237,6 +250,52 @@ describe('sessions', () => {
     await waitUntil('a has ended its own', async () => (await a.text(`GET session/info/${own}`)) === '[]')
     const { index } = await b.call(`GET session/info/${id}`)
     expect(await b.text(`GET session/info/${id}?index=${index}&wait=500ms`)).toContain(id)
+  })
+})
+
+describe('an agent that has never seen the node of a session', () => {
+  /** Stores a session of the node `far`, which is in no member list. */
+  async function storeSession(a: KvAgent, agent: string, graceMs: number): Promise<string> {
+    const settings = { name: '', node: 'far', agent, graceMs, behavior: 'release', lockDelayNs: 0, ttl: '' } as const
+    const sessions = new Sessions(storeOf(a), AbortSignal.abort())
+    return sessions.create({ ...settings, checks: [], nodeChecks: ['serfHealth'], serviceChecks: [] }, 0)
+  }
+
+  it('ends it only when the node has been absent from the store for the grace period', async () => {
+    vi.spyOn(Math, 'random').mockReturnValue(0)
+    const a = await KvAgent.start('a', STRONG)
+    const exists = async (id: string): Promise<boolean> => (await a.text(`GET session/info/${id}`)) !== '[]'
+    await storeOf(a).transact({ operations: [{ type: 'put', key: 'presence/far', value: Buffer.of() }] })
+    const short = [await storeSession(a, 'a', 0), await storeSession(a, 'far', 0)]
+    const long = [await storeSession(a, 'a', 60_000), await storeSession(a, 'far', 60_000)]
+    const { index } = await a.call('GET session/list')
+    expect(JSON.parse(await a.text(`GET session/list?index=${index}&wait=400ms`))).toHaveLength(4)
+    await storeOf(a).transact({ operations: [{ type: 'delete', key: 'presence/far' }] })
+    for (const id of short) await waitUntil('the session ends', async () => !(await exists(id)))
+    expect(await Promise.all(long.map(exists))).toEqual([true, true])
+  })
+})
+
+describe('a prefix that is larger than one read', () => {
+  it('is listed and deleted without its values, and its ended sessions still start their lock delay', async () => {
+    vi.spyOn(SessionMonitor.prototype, 'run').mockResolvedValue()
+    const a = await KvAgent.start('a', STRONG)
+    await a.fill('big/', 33, 524_288)
+    const [deleted, delayed] = [await a.session({ Behavior: 'delete' }), await a.session({ LockDelay: '60s' })]
+    for (const id of [deleted, delayed]) await a.call(`PUT kv/big/${id}?acquire=${id}`)
+    await expire(a, deleted)
+    const listed = await a.call('GET kv/big/?keys')
+    expect(JSON.parse(listed.text)).toHaveLength(34)
+    await expire(a, delayed)
+    expect(await a.text('DELETE kv/big/?recurse')).toBe('true')
+    expect((await a.call(`GET kv/big/?keys&index=${listed.index}`)).status).toBe(404)
+    expect(await a.text(`PUT kv/big/${delayed}?acquire=${await a.session()}`)).toBe('false')
+  })
+
+  it('is listed in pages', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    await a.fill('many/', 20_001, 0)
+    expect(JSON.parse(await a.text('GET kv/many/?keys'))).toHaveLength(20_001)
   })
 })
 

@@ -7,7 +7,7 @@ import { evaluate, isTreeVerb, type KvOperation, type KvState, type Outcome } fr
 import { retryConflicts } from './retry.ts'
 import { type Sessions, validKey } from './sessions.ts'
 import { shareReads } from './shared-reads.ts'
-import { FOLDERS, MAX_OPERATIONS, readAll, StrongReader } from './strong-reader.ts'
+import { FOLDERS, MAX_OPERATIONS, readAll, readKeys, StrongReader } from './strong-reader.ts'
 
 /**
  * Keys, locks and transactions on a strong store. Every write is an optimistic transaction: it reads what it depends on,
@@ -39,6 +39,15 @@ export class StrongKv implements Watchable<KvEntry> {
     }),
   )
 
+  /** Like {@link read}, but the entries have only their keys and modify indexes. */
+  readonly readKeys: (range: StrongRange) => Promise<Listing<KvEntry>> = shareReads((range) =>
+    this.#limit.run(async () => {
+      await this.#sessions.releaseAllInvalid()
+      const { entries, index } = await this.#reader.read(range, { keysOnly: true })
+      return { entries: entries.map(toKvEntry), index }
+    }),
+  )
+
   subscribe(range: StrongRange, listener: () => void): () => void {
     return this.#reader.subscribe(range, listener)
   }
@@ -61,10 +70,17 @@ export class StrongKv implements Watchable<KvEntry> {
 
   async #attempt(steps: readonly KvOperation[]): Promise<Outcome | undefined> {
     const keys = [...new Set(steps.flatMap(dependenciesOf))]
-    const treesOf = (verbs: (verb: string) => boolean): { prefix: string }[] =>
-      steps.flatMap(({ verb, key }) => (verbs(verb) ? { prefix: FOLDERS.kv + key } : []))
-    const read = await readAll(this.#store, withinLimit([...keys.map((key) => ({ key })), ...treesOf(isTreeVerb)]))
-    const state = toState(read.entries)
+    const treesOf = (treeVerb: string): { prefix: string }[] =>
+      steps.flatMap(({ verb, key }) => (verb === treeVerb ? { prefix: FOLDERS.kv + key } : []))
+    const [trees, deletedTrees] = [treesOf('get-tree'), treesOf('delete-tree')]
+    const isInTrees = (key: string): boolean => trees.some(({ prefix }) => key.startsWith(prefix))
+    if (deletedTrees.length > 0) await this.#sessions.releaseAllInvalid()
+    const read = await readAll(this.#store, withinLimit([...keys.map((key) => ({ key })), ...trees]))
+    const known = new Map(read.entries)
+    for (const tree of deletedTrees)
+      for (const entry of (await readKeys(this.#store, tree)).entries)
+        if (!keys.includes(entry.key) && !isInTrees(entry.key)) known.set(entry.key, entry)
+    const state = toState(known)
     if (await this.#sessions.releaseInvalid([...state.entries.values()])) return undefined
     const outcome = evaluate(steps, state, PENDING_REVISION)
     if (outcome.errors.length > 0) return outcome
@@ -73,7 +89,6 @@ export class StrongKv implements Watchable<KvEntry> {
     if (operations.length === 0) return evaluate(steps, state, read.revision)
 
     // No guard notices a deletion in a tree, so the trees that the client reads are read again by the commit.
-    const trees = treesOf((verb) => verb === 'get-tree')
     const { succeeded, revision, results } = await this.#store.transact({
       guards: withinLimit([
         ...keys.map((key) => ({ key, modRevision: read.entries.get(key)?.modRevision ?? 0 })),
@@ -83,7 +98,7 @@ export class StrongKv implements Watchable<KvEntry> {
     })
     if (!succeeded) return undefined
     for (const key of deleted) this.#reader.changes.record(key, revision) // the next read may come before the watch
-    const others = [...read.entries.values()].filter(({ key }) => !trees.some(({ prefix }) => key.startsWith(prefix)))
+    const others = [...read.entries.values()].filter(({ key }) => !isInTrees(key))
     return evaluate(
       steps,
       toState(new Map([...others, ...results.flat()].map((entry) => [entry.key, entry]))),

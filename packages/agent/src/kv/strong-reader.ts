@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError } from 'hearsay'
-import type { StrongEntry, StrongRange, StrongStore } from 'hearsay/plugins'
+import type { StrongEntry, StrongRange, StrongSnapshot, StrongStore } from 'hearsay/plugins'
 import { ChangeIndex } from './change-index.ts'
 import type { Listing } from './entry.ts'
 
@@ -8,7 +8,7 @@ import type { Listing } from './entry.ts'
 export const FOLDERS = {
   /** `KEY`: an encoded value. */
   kv: 'consul/kv/',
-  /** `ID`: a session. `ID/valid`: exists until the session is invalidated. `@AGENT`: exists while that agent runs. */
+  /** `ID`: a session. `ID/valid`: exists until the session is invalidated. `@AGENT`: see {@link judgeKey}. */
   session: 'consul/session/',
   /** `ID/KEY`: the session may hold the lock on this key. */
   held: 'consul/held/',
@@ -20,6 +20,8 @@ export const FOLDERS = {
 export const MAX_OPERATIONS = 128
 
 const PROBE_INTERVAL_MS = 1000
+/** This many keys of the greatest length fit into one response of the embedded store. */
+const KEYS_PER_PAGE = 20_000
 
 /** Reads one folder of the strong store for blocking queries. All of them share one watch, which the first read starts. */
 export class StrongReader {
@@ -37,8 +39,12 @@ export class StrongReader {
   }
 
   /** @param range - Relative to the folder. */
-  async read(range: StrongRange): Promise<Listing<StrongEntry>> {
-    const { entries, revision } = await this.#store.read(within(this.#folder, range))
+  async read(
+    range: StrongRange,
+    { keysOnly = false }: { readonly keysOnly?: boolean } = {},
+  ): Promise<Listing<StrongEntry>> {
+    const stored = within(this.#folder, range)
+    const { entries, revision } = await (keysOnly ? readKeys(this.#store, stored) : this.#store.read(stored))
     if (!this.#isWatching) void this.#watch(revision)
     this.changes.advance(revision)
     const deletedAt = 'key' in range && entries.length > 0 ? 0 : this.changes.indexOf(range)
@@ -80,6 +86,25 @@ export class StrongReader {
 /** Returns a range inside a folder. */
 function within(folder: string, range: StrongRange): StrongRange {
   return 'key' in range ? { key: folder + range.key } : { prefix: folder + range.prefix }
+}
+
+/** Reads a range of any size without its values. The revision is that of the first page. */
+export async function readKeys(store: StrongStore, range: StrongRange): Promise<StrongSnapshot> {
+  const entries: StrongEntry[] = []
+  for (let firstRevision: number | undefined; ; ) {
+    const { results, revision } = await store.transact({
+      operations: [{ type: 'get', ...range, keysOnly: true, limit: KEYS_PER_PAGE, after: entries.at(-1)?.key }],
+    })
+    const [page = []] = results
+    firstRevision ??= revision
+    for (const entry of page) entries.push(entry)
+    if (page.length < KEYS_PER_PAGE) return { entries, revision: firstRevision }
+  }
+}
+
+/** Returns the key that exists while an agent judges its own sessions, or is restarting. */
+export function judgeKey(agent: string): string {
+  return `${FOLDERS.session}@${agent}`
 }
 
 /** Reads up to {@link MAX_OPERATIONS} ranges at one revision. */

@@ -1,4 +1,5 @@
-import type { StrongOperation } from 'hearsay/plugins'
+import { decodeRecord, ownEntries } from 'hearsay/internal'
+import type { Catalog, StrongOperation } from 'hearsay/plugins'
 
 /** How long a request waits for the strong store to confirm a write, or for the local copy to catch up. */
 export const CONFIRM_TIMEOUT_MS = 5000
@@ -37,6 +38,13 @@ export function removal(agent: string): StrongOperation[] {
     { type: 'delete', key: KEYS.presence + agent },
     put(KEYS.version, ''),
   ]
+}
+
+/** Returns this agent's restart grace period, and whether its next leave is a restart. */
+export function restartPolicy(catalog: Catalog): { readonly graceMs: number; readonly isAnnounced: boolean } {
+  const value = ownEntries(catalog).entries.get('')?.value
+  const record = value && decodeRecord('', textOf(value))
+  return record?.kind === 'restart' ? record : { graceMs: 0, isAnnounced: false }
 }
 
 /** Decodes a value. */

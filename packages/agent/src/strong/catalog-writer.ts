@@ -1,9 +1,10 @@
 import { HearsayError, type NodeWarning } from 'hearsay'
-import { decodeRecord, NODE_CLOCK, ownEntries, Waiters } from 'hearsay/internal'
+import { NODE_CLOCK, ownEntries, Waiters } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
 import type { StrongOperation, StrongStore } from 'hearsay/plugins'
+import { judgeKey } from '../kv/strong-reader.ts'
 import type { AgentNode } from '../options.ts'
-import { CONFIRM_TIMEOUT_MS, entriesOf, KEYS, put, removal, textOf } from './catalog-keys.ts'
+import { CONFIRM_TIMEOUT_MS, entriesOf, KEYS, put, removal, restartPolicy, textOf } from './catalog-keys.ts'
 
 const PRESENCE_TTL_MS = 10_000
 /** With entries of at most 64 KiB, a transaction stays within the store's limits. */
@@ -80,10 +81,11 @@ export class CatalogWriter {
 
   /** Stops, and removes this agent from the store or, for a restart, keeps it alive for the grace period. */
   async leave(signal: AbortSignal): Promise<void> {
-    const { graceMs, isAnnounced } = this.#restartPolicy()
+    const { graceMs, isAnnounced } = restartPolicy(this.#node.catalog)
     this.stop()
     const lease = isAnnounced ? await this.#store.grantLease(Math.max(1000, graceMs), { signal }) : undefined
-    const operations = lease === undefined ? removal(this.#node.name) : [put(this.#presence, '', lease.id)]
+    const kept = [this.#presence, judgeKey(this.#node.name)].map((key) => put(key, '', lease?.id))
+    const operations = lease === undefined ? removal(this.#node.name) : kept
     await this.#store.transact({ operations }, { signal })
   }
 
@@ -94,12 +96,6 @@ export class CatalogWriter {
 
   get #version(): number {
     return ownEntries(this.#node.catalog).version
-  }
-
-  #restartPolicy(): { readonly graceMs: number; readonly isAnnounced: boolean } {
-    const value = ownEntries(this.#node.catalog).entries.get('')?.value
-    const record = value && decodeRecord('', textOf(value))
-    return record?.kind === 'restart' ? record : { graceMs: 0, isAnnounced: false }
   }
 
   async #synchronize(): Promise<void> {
@@ -126,7 +122,7 @@ export class CatalogWriter {
     const { results } = await this.#store.transact({ operations }, { signal: this.#stop.signal })
     const [[presence] = [], found = []] = results
     const entries = new Map(found.map(({ key, value }) => [key.slice(prefix.length), textOf(value)]))
-    const until = performance.now() + this.#restartPolicy().graceMs
+    const until = performance.now() + restartPolicy(this.#node.catalog).graceMs
     this.#inherited ??= { keys: new Set(presence === undefined ? [] : entries.keys()), until }
     return { entries, revision: presence?.modRevision ?? 0, isAnnounced: false }
   }

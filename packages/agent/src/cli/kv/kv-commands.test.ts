@@ -57,6 +57,12 @@ describe('hearsay kv', () => {
     expect((await kv('export')).stdout).toBe(stdout)
   })
 
+  it('exports more than one read returns', async () => {
+    await a.fill('big/', 33, 524_288)
+    const items = JSON.parse((await kv('export')).stdout) as { value: string }[]
+    expect(items.map(({ value }) => atob(value).length)).toEqual(Array(33).fill(524_288))
+  })
+
   it('watches a prefix', async () => {
     await a.call('PUT kv/p/1', 'v')
     const onOutput = (): void => void a.call('DELETE kv/p/1').catch(() => {})

@@ -3,11 +3,14 @@ import { text } from 'node:stream/consumers'
 import { Command } from 'commander'
 import { errorMessage, plural } from 'hearsay/internal/base'
 import { keyProblem } from '../../kv/entry.ts'
+import type { AgentClient } from '../agent-client.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
-import { kvPath, pairsOf } from './kv-client.ts'
+import { kvPath, type KvPair, pairsOf } from './kv-client.ts'
 import { losslessJson } from './lossless-json.ts'
+
+const CONCURRENT_READS = 8
 
 /** `hearsay kv export` and `import`, in the format of `consul kv export`. */
 export function transferCommands(): Command[] {
@@ -27,9 +30,24 @@ export function transferCommands(): Command[] {
 
 async function exportKeys(prefix: string, options: ClientOptions): Promise<void> {
   const { client, output } = createContext(options)
-  const pairs = pairsOf(client, await client.consul(kvPath(prefix), { query: { recurse: '' }, accept: [404] }))
-  const items = pairs.map(({ Key, Flags, Value }) => ({ key: Key, flags: Flags, value: Value ?? '' }))
-  output.line(losslessJson().stringify(items, null, '\t') ?? '')
+  let previous: string | undefined
+  for await (const { Key, Flags, Value } of readPairs(client, prefix)) {
+    output.line(previous === undefined ? '[' : `${previous},`)
+    previous = `\t{\n\t\t"key": ${JSON.stringify(Key)},\n\t\t"flags": ${Flags},\n\t\t"value": "${Value ?? ''}"\n\t}`
+  }
+  output.line(previous === undefined ? '[]' : `${previous}\n]`)
+}
+
+/** Reads a snapshot, or key by key if the prefix is too large for one response or its deadline. */
+async function* readPairs(client: AgentClient, prefix: string): AsyncGenerator<KvPair> {
+  const whole = await client.consul(kvPath(prefix), { query: { recurse: '' }, accept: [404, 413, 503] })
+  if (whole.isOk || whole.status === 404) return yield* pairsOf(client, whole)
+  const listed = await client.consul(kvPath(prefix), { query: { keys: '' }, accept: [404] })
+  const keys = listed.isOk ? listed.json<string[]>() : []
+  for (let at = 0; at < keys.length; at += CONCURRENT_READS) {
+    const reads = keys.slice(at, at + CONCURRENT_READS).map((key) => client.consul(kvPath(key), { accept: [404] }))
+    for (const reply of await Promise.all(reads)) yield* pairsOf(client, reply)
+  }
 }
 
 async function importKeys(file: string, options: ClientOptions): Promise<void> {

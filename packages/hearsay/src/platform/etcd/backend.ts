@@ -187,7 +187,11 @@ export class EtcdBackend implements StrongBackend {
 
   #operation(operation: StrongOperation): object {
     const range = this.#range(operation)
-    if (operation.type === 'get') return { request_range: range }
+    if (operation.type === 'get') {
+      const { after, limit, keysOnly } = operation
+      const { key } = after === undefined ? range : this.#range({ key: `${after}\0` })
+      return { request_range: { ...range, key, limit, keys_only: keysOnly } }
+    }
     if (operation.type === 'delete') return { request_delete_range: range }
     return { request_put: { ...range, value: Buffer.from(operation.value).toString('base64'), lease: operation.lease } }
   }

@@ -29,7 +29,15 @@ export type StrongGuard =
 export type StrongOperation =
   | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array; readonly lease?: string | undefined }
   | ({ readonly type: 'delete' } & StrongRange)
-  | ({ readonly type: 'get' } & StrongRange)
+  | ({
+      readonly type: 'get'
+      /** Returns the entries with empty values. */
+      readonly keysOnly?: boolean | undefined
+      /** Returns at most this many entries. */
+      readonly limit?: number | undefined
+      /** Returns only the entries after this key, which must have the range's `prefix`. */
+      readonly after?: string | undefined
+    } & StrongRange)
 
 /**
  * Operations that are applied together if all guards hold. The limits are etcd's defaults: at most 128 guards, 128

@@ -161,7 +161,10 @@ export class StrongEngine {
   }
 
   #apply(operation: StrongOperation, changes: StrongChange[]): StrongEntry[] {
-    if (operation.type === 'get') return this.#keys.select(operation)
+    if (operation.type === 'get') {
+      const entries = this.#keys.select(operation, operation.after, operation.limit)
+      return operation.keysOnly === true ? entries.map((entry) => ({ ...entry, value: new Uint8Array() })) : entries
+    }
     const revision = this.#revision + 1
     if (operation.type === 'delete') {
       for (const { key, lease = '' } of this.#keys.replace(operation)) {

@@ -23,8 +23,10 @@ export class KeySpace {
     return entry?.key === key ? entry : undefined
   }
 
-  select(range: StrongRange): StrongEntry[] {
-    return this.#entries.slice(...this.#bounds(range))
+  select(range: StrongRange, after?: string, limit: number = Number.POSITIVE_INFINITY): StrongEntry[] {
+    const [first, end] = this.#bounds(range)
+    const start = after === undefined ? first : this.#lowerBound(`${after}\0`)
+    return this.#entries.slice(start, Math.min(end, start + limit))
   }
 
   /** Removes the entries in a range, puts `replacement` in their place, and returns them. */

@@ -78,7 +78,16 @@ function checkGuard(guard: StrongGuard): number {
 
 function checkOperation(operation: StrongOperation): number {
   const bytes = checkRange(operation)
-  if (operation.type === 'get' || operation.type === 'delete') return bytes
+  if (operation.type === 'delete') return bytes
+  if (operation.type === 'get') {
+    const { keysOnly = false, limit = 1, after } = operation
+    if (typeof keysOnly !== 'boolean' || !Number.isSafeInteger(limit) || limit < 1)
+      throw badOption('"keysOnly" must be a boolean, and "limit" an integer above 0')
+    if (after === undefined) return bytes
+    const afterBytes = checkRange({ key: after })
+    if ('prefix' in operation && isInRange(after, operation)) return bytes + afterBytes
+    throw badOption('"after" must be a key that starts with "prefix"')
+  }
   if ((operation.type as unknown) !== 'put' || !('key' in operation) || !isUint8Array(operation.value))
     throw badOption('an operation must have the type "get" or "delete", or "put" with a key and a Uint8Array as value')
   if (operation.lease !== undefined) checkLeaseId(operation.lease)
