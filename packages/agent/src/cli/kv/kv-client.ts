@@ -1,7 +1,7 @@
 import type { AgentClient } from '../agent-client.ts'
 import { notAnAgent } from '../agent-connection.ts'
 import type { ConsulReply } from '../consul-reply.ts'
-import { losslessJson } from './lossless-json.ts'
+import { parseWithBigints } from './lossless-json.ts'
 
 /** An entry as `/v1/kv` returns it. Numbers are bigints, because flags have 64 bits. */
 export interface KvPair {
@@ -21,7 +21,7 @@ export function kvPath(key: string): string {
 /** Returns the entries of a response, or none for status 404. */
 export function pairsOf(client: AgentClient, reply: ConsulReply): KvPair[] {
   try {
-    return reply.status === 404 ? [] : (losslessJson().parse(reply.body.toString(), null, BigInt) as KvPair[])
+    return reply.status === 404 ? [] : (parseWithBigints(reply.body.toString()) as KvPair[])
   } catch {
     throw notAnAgent(client.address)
   }

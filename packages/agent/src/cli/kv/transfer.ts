@@ -8,7 +8,7 @@ import { addClientOptions, type ClientOptions, createContext } from '../command-
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
 import { kvPath, type KvPair, pairsOf } from './kv-client.ts'
-import { losslessJson } from './lossless-json.ts'
+import { parseWithBigints } from './lossless-json.ts'
 
 const CONCURRENT_READS = 8
 
@@ -66,7 +66,7 @@ async function importKeys(file: string, options: ClientOptions): Promise<void> {
 
 async function readExport(file: string): Promise<{ key: string; flags: string; body: Buffer }[]> {
   const json = await (file === '-' ? text(process.stdin) : readFile(file.replace(/^@/, ''), 'utf8'))
-  const items = losslessJson().parse(json, null, BigInt)
+  const items = parseWithBigints(json)
   if (!Array.isArray(items)) throw new Error('it is not a JSON array')
   return items.map((item: Readonly<Record<string, unknown>> | null, index) => {
     const { key, flags = 0n, value = '' } = item ?? {}
