@@ -61,6 +61,7 @@ export const BUILT_IN_PROTOCOLS: readonly Protocol[] = [
     .filter(([name, value]) => name.endsWith('_PROTOCOL') && typeof value === 'object')
     .map(([, protocol]) => protocol as Protocol),
   RPC_PROTOCOL,
+  CATALOG_PROTOCOL,
   INVALIDATION_PROTOCOL,
   CYCLON_PROTOCOL,
   STAR_PROTOCOL,

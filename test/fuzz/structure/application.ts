@@ -3,7 +3,7 @@ import { decodeUtf8, encodeUtf8 } from '../../../packages/hearsay/src/base/utf8.
 import * as hearsay from '../../../packages/hearsay/src/index.ts'
 import type { Plugin, PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
 import { VIEW, viewRequest } from '../../../packages/hearsay/src/plugins/diagnostics/responders.ts'
-import { endpointState, gossipsub, relay, rumor } from '../../../packages/hearsay/src/plugins/index.ts'
+import { catalog, endpointState, gossipsub, relay, rumor } from '../../../packages/hearsay/src/plugins/index.ts'
 import { eventually, settle, type World } from './world.ts'
 
 /** The cluster key, which the fuzzer holds. */
@@ -15,6 +15,7 @@ type Plugins = readonly [
   ReturnType<typeof gossipsub>,
   ReturnType<typeof endpointState>,
   ReturnType<typeof relay>,
+  ReturnType<typeof catalog>,
   typeof CONTEXT,
 ]
 type Node = hearsay.HearsayNode<Plugins>
@@ -41,7 +42,7 @@ export class Application {
   #rounds = 0
 
   static async start(world: World, name: string, join: readonly string[]): Promise<Application> {
-    const plugins = [rumor({ stop: 'no-end' }), gossipsub(), endpointState(), relay(), CONTEXT] as const
+    const plugins = [rumor({ stop: 'no-end' }), gossipsub(), endpointState(), relay(), catalog(), CONTEXT] as const
     const options = { name, join, key: KEY, tags: { role: 'web' }, accrual: {}, partition: { expected: 3 }, plugins }
     const node = await world.createNode(options)
     return new Application(world, node, await settle(world, node.store('config', { conflicts: { all: 'all' } })))
@@ -107,6 +108,7 @@ export class Application {
       rumor: { send: (text) => node.rumor.publish(text) },
       gossipsub: { send: (text) => node.gossipsub.publish('news', text) },
       'endpoint state': { send: (text) => node.endpointState.set('status', text) },
+      catalog: { send: (text) => node.catalog.register({ name: 'web', meta: { text } }) },
       relay: { send: (text) => node.relay.publish(text) },
     }
   }

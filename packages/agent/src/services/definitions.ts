@@ -43,7 +43,7 @@ export const CHECK_FIELDS: v.ObjectEntries = {
   http: text(8192),
   method: v.optional(v.pipe(v.string(), v.regex(/^[A-Za-z-]{1,32}$/, 'must be an HTTP method'))),
   headers: v.optional(v.record(v.string(), strings)),
-  body: text(65_536),
+  body: text(16_384),
   disableRedirects: flag,
   tcp: text(512),
   tcpUseTls: flag,
@@ -175,7 +175,9 @@ function typeOf({ http, tcp, grpc, args, ttlMs, aliasService, aliasNode, interva
   return type
 }
 
-function checkTarget({ http, tcp, grpc, headers = {} }: CheckDefinition): void {
+function checkTarget({ http, tcp, grpc, headers = {}, body, args }: CheckDefinition): void {
+  if (Buffer.byteLength(JSON.stringify([http, tcp, grpc, headers, body, args])) > 16_384)
+    reject('its target, headers, body and arguments may have 16 KiB in total')
   if (http && !(URL.canParse(http) && /^https?:\/\//i.test(http))) reject('HTTP must be an http:// or https:// URL')
   if (tcp && splitTarget(tcp) === undefined) reject(`TCP is "${tcp}", but must be HOST:PORT`)
   if (grpc && splitTarget(grpc) === undefined) reject(`GRPC is "${grpc}", but must be HOST:PORT[/SERVICE]`)
