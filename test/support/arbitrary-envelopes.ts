@@ -157,9 +157,9 @@ const deltaGroup = fc.record({
 const invalidations = few(
   fc.record({ cache: topic, scope: fc.constantFrom('key', 'prefix', 'tag', 'all'), target: topic, isInRedis: flag }),
 )
-const catalogCursor = { owner: uint, version: uint, floor: uint }
+const catalogCursor = { owner: uint, version: uint, floor: uint, latest: uint }
 const catalogEntry = fc.record({ key: topic, version: uint, value: bytes }, { requiredKeys: ['key', 'version'] })
-const catalogDeltas = few(fc.record({ ...catalogCursor, since: uint, latest: uint, entries: few(catalogEntry) }))
+const catalogDeltas = few(fc.record({ ...catalogCursor, since: uint, entries: few(catalogEntry) }))
 const invalidationBatch = { publisher: uint, sequence: uint, items: invalidations }
 const detour = fc.record({ peer, isSecondHop: flag })
 

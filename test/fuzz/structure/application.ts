@@ -108,7 +108,10 @@ export class Application {
       rumor: { send: (text) => node.rumor.publish(text) },
       gossipsub: { send: (text) => node.gossipsub.publish('news', text) },
       'endpoint state': { send: (text) => node.endpointState.set('status', text) },
-      catalog: { send: (text) => node.catalog.register({ name: 'web', meta: { text } }) },
+      catalog: {
+        send: (text) => node.catalog.register({ name: 'web', meta: { text } }),
+        has: (text) => node.catalog.view.instancesOn(authorOf(text)).some(({ meta }) => meta['text'] === text),
+      },
       relay: { send: (text) => node.relay.publish(text) },
     }
   }

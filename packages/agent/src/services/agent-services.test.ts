@@ -308,7 +308,12 @@ describe('bad arguments', () => {
       /two checks/,
     ],
     ['an unknown service', (each) => each.registerCheck({ name: 'a', serviceId: 'x', ttlMs: 1 }), /does not exist/],
-    ['a huge check', (each) => each.registerCheck({ name: 'a', http: 'http://a', intervalMs: 1000, headers: { a: ['x'.repeat(20_000)] } }), /16 KiB/],
+    [
+      'a huge check',
+      (each) =>
+        each.registerCheck({ name: 'a', http: 'http://a', intervalMs: 1000, headers: { a: ['x'.repeat(20_000)] } }),
+      /16 KiB/,
+    ],
     ['a bad status', (each) => each.updateCheck('a', 'fine' as never), /Invalid check status/],
     ['a number as an id', (each) => each.deregister(1 as never), /string/],
     ['no flag', (each) => each.setMaintenance({} as never), /true or false/],

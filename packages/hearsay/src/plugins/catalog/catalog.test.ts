@@ -416,14 +416,41 @@ describe('a faulty member', () => {
       send({ tag: CATALOG_TAGS.push, deltas: [{ owner, since: 0, version, latest: version, floor: 0, entries }] })
     }
     const pull = async (...owners: number[]): Promise<number[]> => {
-      const cursors = owners.map((owner) => ({ owner, version: 0, floor: 0 }))
+      const cursors = owners.map((owner) => ({ owner, version: 0, floor: 0, latest: 0 }))
       send({ tag: CATALOG_TAGS.pull, cursors, isFirstSync: false })
       await net.advance(500)
       const deltas = received.splice(0).flatMap((message) => ('remaining' in message ? message.deltas : []))
       return deltas.map(({ latest }) => latest)
     }
-    return { push, pull, own: Number.parseInt(faulty.instance, 16), other: Number.parseInt(a.instance, 16) }
+    return {
+      net,
+      a,
+      send: (message: CatalogMessage) => send(message),
+      push,
+      pull,
+      own: Number.parseInt(faulty.instance, 16),
+      other: Number.parseInt(a.instance, 16),
+    }
   }
+
+  it.each([
+    ['a whole table', 2 ** 31],
+    ['the first chunk of a table', 1],
+  ])('cannot freeze another member’s entries with %s of a far version', async (_, version) => {
+    const { net, a, send } = await withFaultyMember()
+    const b = await net.createNode({ join: 'n0', plugins: [catalog()] })
+    await net.advance(1000)
+    net.partition(
+      [b],
+      net.nodes.filter((node) => node !== a && node !== (b as unknown)),
+    )
+    const owner = Number.parseInt(b.instance, 16)
+    for (const latest of [2 ** 52, 2 ** 31])
+      send({ tag: CATALOG_TAGS.push, deltas: [{ owner, since: 0, version, latest, floor: latest, entries: [] }] })
+    await net.advance(100)
+    b.catalog.register({ name: 'web' })
+    await net.until(() => a.catalog.view.instances('web').length === 1)
+  })
 
   it('cannot exceed the size limits with deltas that start at version 0', async () => {
     const { push, pull, own } = await withFaultyMember()

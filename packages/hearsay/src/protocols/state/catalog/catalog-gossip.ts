@@ -1,5 +1,6 @@
 import { avalanche } from '../../../base/murmur3.ts'
 import { randomInt } from '../../../base/rng.ts'
+import { StepLimit } from '../../../base/step-limit.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
@@ -11,6 +12,7 @@ import {
   type CatalogEvent,
   type CatalogMessage,
   CHUNK_BYTES,
+  type Cursor,
   type Delta,
   MAX_ENTRY_BYTES,
   MAX_OWNERS,
@@ -69,6 +71,8 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   readonly #incomplete = new Set<Replica>()
   /** The states with changes to push, and the version after which the changes start. */
   readonly #unpushed = new Map<OwnerState, number>()
+  /** Leaves an owner room to refute any version that a replica accepts. */
+  readonly #versions = new StepLimit()
   #sums: number[] | undefined
   #pushedAt = Number.NEGATIVE_INFINITY
   #catchUpAttempts: number | undefined
@@ -212,6 +216,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   #onPush(from: PeerId, deltas: readonly Delta[]): void {
     const behind: Replica[] = []
     for (const delta of deltas) {
+      this.#refute(delta)
       const replica = this.#replicas.get(delta.owner) ?? this.#admitUnknown(delta)
       if (replica === undefined || delta.latest <= replica.state.version) continue
       replica.pushFrom ??= replica.state.version
@@ -219,6 +224,14 @@ export class CatalogGossip implements Layer<CatalogMessage> {
       if (delta.latest > replica.state.version && replica.member !== undefined) behind.push(replica)
     }
     this.#pull(from, this.#notBeingPulled(behind), false)
+  }
+
+  /** A version of this node's entries that it has not written is corrupt, and would make replicas ignore its changes. */
+  #refute({ owner, latest }: Cursor): void {
+    if (owner !== this.own.owner || latest <= this.own.version || !this.#versions.admits(latest)) return
+    this.own.refute(latest)
+    this.#sums = undefined
+    this.#queuePush(this.own, 0)
   }
 
   /** A push can overtake the announcement of its owner. */
@@ -235,7 +248,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
       this.#env.emit({ type: 'state-too-large' })
       return false
     }
-    if (!state.apply(delta)) return false
+    if (!this.#versions.admits(delta.latest) || !state.apply(delta)) return false
     this.#sums = undefined
     replica.pulledAt = Number.NEGATIVE_INFINITY
     if (state.isComplete) this.#onComplete(replica)
@@ -319,7 +332,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
   #sendPull(to: PeerId, replicas: readonly Replica[], isFirstSync: boolean): void {
     if (replicas.length === 0) return
     const states = replicas.slice(0, MAX_OWNERS).map(({ state }) => state)
-    const cursors = states.map(({ owner, version, floor }) => ({ owner, version, floor }))
+    const cursors = states.map(({ owner, version, floor, latest }) => ({ owner, version, floor, latest }))
     this.#send(to, { tag: CATALOG_TAGS.pull, cursors, isFirstSync })
   }
 
@@ -328,6 +341,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     const remaining: number[] = []
     let free = CHUNK_BYTES
     for (const cursor of new Map(pull.cursors.map((each) => [each.owner, each])).values()) {
+      this.#refute(cursor)
       const state = cursor.owner === this.own.owner ? this.own : this.#replicas.get(cursor.owner)?.state
       if (state === undefined || state.version <= cursor.version) continue
       const delta = free > 0 ? state.deltaFor(cursor, free) : undefined

@@ -18,9 +18,8 @@ export class OwnerState implements Cursor {
   readonly entries: Map<string, Entry> = new Map()
   version = 0
   floor = 0
+  latest = 0
   bytes = 0
-  /** The version at which a transfer in several chunks ends. */
-  #latest = 0
   #tombstones = 0
 
   constructor(owner: number) {
@@ -29,14 +28,19 @@ export class OwnerState implements Cursor {
 
   /** Whether the entries are exactly those that the owner had at `version`. Only then may they be read or sent. */
   get isComplete(): boolean {
-    return this.version > 0 && this.version >= this.#latest
+    return this.version > 0 && this.version >= this.latest
   }
 
   /** Sets or deletes a key, at the owner. */
   write(key: string, value: Uint8Array | undefined): void {
-    this.#latest = ++this.version
+    this.latest = ++this.version
     this.#put({ key, version: this.version, value })
     this.#discardTombstones()
+  }
+
+  /** Overrides a version that the owner never wrote: every replica then replaces its entries. */
+  refute(version: number): void {
+    this.version = this.latest = this.floor = version + 1
   }
 
   /** Returns what a replica lacks, in about `maxBytes` at most, or undefined if this state has nothing for it. */
@@ -61,7 +65,7 @@ export class OwnerState implements Cursor {
   /** Applies a delta at a replica, and returns whether it was new and applicable. */
   apply({ since, version, floor, latest, entries }: Delta): boolean {
     // A sender that is behind the source of the earlier chunks could restore entries that have since been deleted.
-    if (latest < this.#latest || since > this.version || version > latest) return false
+    if (latest < this.latest || since > this.version || Math.max(version, floor) > latest) return false
     const isReset = since === 0 && (this.version === 0 || Math.max(this.version, this.floor) < floor)
     if (!isReset && version <= this.version) return false
     if (isReset) {
@@ -75,7 +79,7 @@ export class OwnerState implements Cursor {
       this.#put(entry)
     }
     this.version = version
-    this.#latest = latest
+    this.latest = latest
     if (this.isComplete) this.#discardTombstones()
     return true
   }

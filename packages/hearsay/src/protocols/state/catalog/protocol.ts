@@ -27,13 +27,13 @@ export interface Cursor {
   readonly version: number
   /** The node has applied all deletions up to this version, and may have discarded their tombstones. */
   readonly floor: number
+  /** The version at which a transfer in several chunks ends. Otherwise it equals `version`. */
+  readonly latest: number
 }
 
 /** An owner's entries with versions in `(since, version]`, in order. If `since` is 0, they replace the state. */
 export interface Delta extends Cursor {
   readonly since: number
-  /** The sender's version. If it is above `version`, the delta is one chunk of several. */
-  readonly latest: number
   readonly entries: readonly Entry[]
 }
 
@@ -63,9 +63,9 @@ export type CatalogEvent =
   | { readonly type: 'state-too-large' }
   | { readonly type: 'ready' }
 
-const CURSOR = { owner: UINT, version: UINT, floor: UINT }
+const CURSOR = { owner: UINT, version: UINT, floor: UINT, latest: UINT }
 const ENTRIES = list(record<Entry>({ key: TEXT, version: UINT, value: optional(BYTES) }), CHUNK_BYTES)
-const DELTAS = list(record<Delta>({ ...CURSOR, since: UINT, latest: UINT, entries: ENTRIES }), MAX_OWNERS)
+const DELTAS = list(record<Delta>({ ...CURSOR, since: UINT, entries: ENTRIES }), MAX_OWNERS)
 
 /** Replicates the entries that each member owns to all other members. */
 export const CATALOG_PROTOCOL: Protocol<CatalogMessage, CatalogEvent> = {
