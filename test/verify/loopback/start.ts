@@ -26,7 +26,11 @@ export const check: Check = {
 async function runDrill(signal: AbortSignal): Promise<ProgramResult> {
   const printed = { stdout: '', stderr: '' }
   let [isKilled, isConverged, instances] = [false, false, 0]
-  const stop = (): void => up.signal('SIGTERM')
+  let isStopping = false
+  const stop = (): void => {
+    if (!isStopping) up.signal('SIGTERM') // a second signal would kill it
+    isStopping = true
+  }
   const up = new TestProcess(process.execPath, [HEARSAY, 'up', '--json'], {}, (text) => {
     const line = text.startsWith('{') ? (JSON.parse(text) as UpLine) : undefined
     printed[line === undefined ? 'stderr' : 'stdout'] += `${text}\n`

@@ -403,7 +403,7 @@ describe('a faulty member', () => {
     let send = (_message: CatalogMessage): void => {}
     const setup = (context: PluginContext): object => {
       context.mount(CATALOG_PROTOCOL, (env, peers) => {
-        send = (message) => context.run(() => env.send(peers.randomLive() as PeerId, message, 'connection'))
+        send = (message) => context.run(() => env.send(peers.peerOf('n0') as PeerId, message, 'connection'))
         const onMessage = (_from: number, message: CatalogMessage): void => void received.push(message)
         return { eventTypes: [], start() {}, onTimer() {}, onEvent() {}, onMessage }
       })
@@ -440,10 +440,6 @@ describe('a faulty member', () => {
     const { net, a, send } = await withFaultyMember()
     const b = await net.createNode({ join: 'n0', plugins: [catalog()] })
     await net.advance(1000)
-    net.partition(
-      [b],
-      net.nodes.filter((node) => node !== a && node !== (b as unknown)),
-    )
     const owner = Number.parseInt(b.instance, 16)
     for (const latest of [2 ** 52, 2 ** 31])
       send({ tag: CATALOG_TAGS.push, deltas: [{ owner, since: 0, version, latest, floor: latest, entries: [] }] })
