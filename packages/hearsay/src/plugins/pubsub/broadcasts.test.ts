@@ -223,6 +223,26 @@ describe('Topic', () => {
     expect(gaps).toEqual([1, 2, 3].map((sequence) => ({ topic: 't', from: 'n0', sequence, missed: 1, reason: 'slow' })))
   })
 
+  it('does not give up on a cause because the subscriber was paused while it waited', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await createConnectedCluster(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const [questions, answers, reader] = [a, b, c].map((node) => node.topic('chat', { order: 'causal' }))
+    const seen: string[] = []
+    answers?.on('message', (message) => text(message) === 'question' && void answers.publish('answer'))
+    reader?.on('message', (message) => seen.push(text(message))).on('gap', ({ from }) => seen.push(`gap ${from}`))
+    await net.settle(Promise.all([questions?.publish('hello'), answers?.publish('hello')]))
+    await net.advance(2000)
+    net.partition([a], [c])
+    await net.settle(questions?.publish('question') as Promise<unknown>)
+    await net.advance(20)
+    net.pause(c)
+    await net.advance(130_000)
+    net.heal()
+    net.resume(c)
+    await net.until(() => seen.includes('answer'))
+    expect(seen.slice(0, seen.indexOf('answer'))).toContain('gap n0')
+  })
+
   it('delivers a reply after its cause on every node in causal order', async () => {
     const net = virtualNetwork({ seed: 9, latency: { kind: 'uniform', minMs: 1, maxMs: 200 } })
     const nodes = await createConnectedCluster(net, 6)

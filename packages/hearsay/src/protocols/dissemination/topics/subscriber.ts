@@ -1,6 +1,6 @@
 import type { PeerId } from '../../../core/env.ts'
 import { costOf, isWellFormed, lastOf, streamId, tailOf, WINDOW } from './batch.ts'
-import { isRetryDue, type TopicContext } from './context.ts'
+import { isRetryDue, TICK_MS, type TopicContext } from './context.ts'
 import type { DropEvent, GapEvent, StreamInfo } from './events.ts'
 import {
   type Batch,
@@ -90,9 +90,10 @@ class Stream implements StreamInfo {
   isUnverified = false
   /** The last message that was released. */
   released = 0
-  /** When the last message was released, and since when the next one has waited for a dependency. */
+  /** When the last message was released. */
   releasedAt = Number.NEGATIVE_INFINITY
-  blockedAt = 0
+  /** The tick since which the next message has waited for a dependency. Ticks leave out this node's pauses. */
+  blockedAtTick = 0
 
   constructor(subscription: Subscription, source: RemotePublisher) {
     this.subscription = subscription
@@ -574,11 +575,11 @@ export class Subscriber implements PublisherListener {
       if (other.isMissing) this.#incomplete.add(other)
     }
     if (!mustWait) return false
-    if (!subscription.blocked.has(stream)) stream.blockedAt = clock()
+    if (!subscription.blocked.has(stream)) stream.blockedAtTick = this.#ticks
     subscription.blocked.add(stream)
     // the batches that were queued during a timeout do not each start another, or the backlog would never end
-    const since = at <= subscription.timedOutAt ? at : stream.blockedAt
-    if (clock() - since < 2 * options.retentionMs) return true // by then, a real dependency is delivered or lost
+    const waitedMs = at <= subscription.timedOutAt ? clock() - at : (this.#ticks - stream.blockedAtTick) * TICK_MS
+    if (waitedMs < 2 * options.retentionMs) return true // by then, a real dependency is delivered or lost
     subscription.timedOutAt = clock()
     return false
   }
