@@ -6,6 +6,7 @@ import { joinPayloads } from './batch.ts'
 import type { TopicNode } from './context.ts'
 import type { TopicEvent } from './events.ts'
 import { type Data, type Request, type Status, TOPIC_TAGS } from './messages.ts'
+import { TICK_MS } from './context.ts'
 import { RETENTION_DEFAULTS } from './options.ts'
 import { Topics } from './topics.ts'
 
@@ -79,8 +80,7 @@ describe('a subscriber', () => {
     receive(B, { after: [{ publisher: A, sequence: 2 ** 32 }] })
     layer.subscriber.tick()
     expect(layer.subscriber.dependenciesOf('t')).toEqual([{ publisher: A, sequence: 1 }])
-    time.now = 2 * RETENTION_DEFAULTS.retentionMs
-    layer.subscriber.tick()
+    while ((time.now += TICK_MS) <= 2 * RETENTION_DEFAULTS.retentionMs) layer.subscriber.tick()
     expect(layer.subscriber.dependenciesOf('t')).toContainEqual({ publisher: B, sequence: 1 })
   })
 
@@ -89,8 +89,7 @@ describe('a subscriber', () => {
     receive(A, {})
     for (const first of [1, 2, 3]) receive(B, { first, after: [{ publisher: A, sequence: 2 ** 32 }] })
     released()
-    time.now = 2 * RETENTION_DEFAULTS.retentionMs
-    layer.subscriber.tick()
+    while ((time.now += TICK_MS) <= 2 * RETENTION_DEFAULTS.retentionMs) layer.subscriber.tick()
     expect(released()).toHaveLength(3)
     receive(B, { first: 4, after: [{ publisher: A, sequence: 2 }] })
     expect(released()).toEqual([])
