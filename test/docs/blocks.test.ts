@@ -1,17 +1,17 @@
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { checkConfig, loadConfig } from 'hearsay-agent'
 import { describe, expect, it } from 'vitest'
 import { parseSweep } from '../../packages/lab/src/sweep/plan/sweep-file.ts'
 import { inProject, PROJECT } from '../support/project.ts'
 import { compile } from '../types/compile.ts'
-import { type Block, blocksOf, treatmentOf } from './blocks.ts'
+import { type Block, blocksOf, moduleOf, treatmentOf } from './blocks.ts'
 import { invocationsIn, unknownNames, usageError } from './commands.ts'
 import { markdownBelow } from './pages.ts'
 
-/** The names that any block may use without declaring them. */
+/** The names that any block may use without defining them. `excerpts/globals.ts` has their values. */
 const GLOBALS = `
 import type * as hearsay from 'hearsay'
 import type * as plugins from 'hearsay/plugins'
@@ -24,11 +24,6 @@ declare global {
   const io: import('socket.io').Server, db: import('pg').Client, id: string, signal: AbortSignal
   namespace NodeJS { interface ProcessEnv { HEARSAY_KEY?: string } }
 }`
-
-/** The folder to which a page's relative imports refer, if it is not the page's own. */
-const IMPORT_FOLDERS: Readonly<Record<string, string>> = {
-  'docs/guides/case-studies.md': 'packages/lab/src/studies/flash-sale',
-}
 
 const pages = markdownBelow('.').map((page) => ({ page, text: readFileSync(inProject(page), 'utf8') }))
 const blocks = pages.flatMap(({ page, text }) => blocksOf(page, text))
@@ -53,7 +48,7 @@ describe('code blocks in the documentation', () => {
   })
 
   it('compile', async () => {
-    const programs = blocks.filter((block) => treatmentOf(block) === 'compiled')
+    const programs = blocks.filter((block) => treatmentOf(block) === 'excerpt')
     const errors = await compile(PROJECT, {
       ...Object.fromEntries(programs.map((block, i) => [`block-${i}`, moduleOf(block)])),
       globals: GLOBALS,
@@ -101,12 +96,6 @@ describe('commands in the documentation', () => {
     ])
   })
 })
-
-/** The declarations go on the first line, where the page has the fence, so that the line numbers match. */
-function moduleOf({ page, code, declarations }: Block): string {
-  const program = `export {}; ${declarations.replaceAll('\n', ';')}\n${code}`
-  return program.replaceAll("from './", `from '../../../${IMPORT_FOLDERS[page] ?? dirname(page)}/`)
-}
 
 async function validate({ language, code }: Block): Promise<void> {
   if (language === 'sh') await validateScript(code)

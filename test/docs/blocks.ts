@@ -1,3 +1,5 @@
+import { dirname } from 'node:path'
+
 /** A fenced code block. CONTRIBUTING.md describes the marks. */
 export interface Block {
   readonly page: string
@@ -6,25 +8,30 @@ export interface Block {
   /** The text after the language, such as `run`, or an empty string. */
   readonly mark: string
   readonly code: string
-  /** The contents of an HTML comment directly above the block, which declares variables for the compiler. */
+  /** The contents of an HTML comment directly above the block, which defines the variables that it assumes. */
   readonly declarations: string
   /** The lines of the next block, if that is marked `text output`. */
   readonly output: readonly string[]
 }
 
 /** How a block is tested. */
-export type Treatment = 'executed' | 'compared' | 'compiled' | 'validated' | 'rendered' | 'untested'
+export type Treatment = 'executed' | 'compared' | 'excerpt' | 'validated' | 'rendered' | 'untested'
 
 const FENCE = /(?:<!--((?:(?!-->)[\s\S])*)-->\s*)?^( *)(`{3,}|~{3,})(\S*) ?(.*)\n([\s\S]*?)^\2\3$/dgm
 
 const TREATMENTS: readonly (readonly [RegExp, Treatment])[] = [
   [/^(?:(?:ts|sh) run|(?:js|sh) quickstart)$/, 'executed'],
   [/^text output$/, 'compared'],
-  [/^(?:ts|js)$/, 'compiled'],
+  [/^(?:ts|js)$/, 'excerpt'],
   [/^(?:sh|yaml|json)$/, 'validated'],
   [/^mermaid$/, 'rendered'],
   [/^(?:text sample|\w+ fragment)$/, 'untested'],
 ]
+
+/** The folder to which a page's relative imports refer, if it is not the page's own. */
+const IMPORT_FOLDERS: Readonly<Record<string, string>> = {
+  'docs/guides/case-studies.md': 'packages/lab/src/studies/flash-sale',
+}
 
 /** Returns the code blocks of a page. */
 export function blocksOf(page: string, text: string): Block[] {
@@ -42,4 +49,13 @@ export function blocksOf(page: string, text: string): Block[] {
 /** Returns how a block is tested, or undefined if its language and mark are not known. */
 export function treatmentOf({ language, mark }: Block): Treatment | undefined {
   return TREATMENTS.find(([pattern]) => pattern.test(`${language} ${mark}`.trim()))?.[1]
+}
+
+/**
+ * Returns an excerpt as a module for a folder in `node_modules/.cache`. The declarations go on the first line, where
+ * the page has the fence, so that the line numbers match.
+ */
+export function moduleOf({ page, code, declarations }: Block): string {
+  const program = `export {}; ${declarations.replaceAll('\n', ';')}\n${code}`
+  return program.replaceAll("from './", `from '../../../${IMPORT_FOLDERS[page] ?? dirname(page)}/`)
 }

@@ -13,9 +13,9 @@ export class DnsServer implements AsyncDisposable {
     socket.on('message', (message, { address, port }) => socket.send(this.#respond(message), port, address))
   }
 
-  static async start(): Promise<DnsServer> {
+  static async start(port = 0): Promise<DnsServer> {
     const socket = createSocket('udp4')
-    socket.bind(0, '127.0.0.1')
+    socket.bind(port, '127.0.0.1')
     await once(socket, 'listening')
     return new DnsServer(socket)
   }

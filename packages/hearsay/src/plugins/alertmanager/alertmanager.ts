@@ -25,7 +25,7 @@ const LINGER_ROUNDS = 5
  * `node.alertmanager`.
  *
  * @example
- * const node = await createNode({ dialect: 'alertmanager', join: 'alertmanager-0:9094' })
+ * const node = await createNode({ dialect: 'alertmanager', bind: '127.0.0.1:9095', join: '127.0.0.1:9094' })
  * await node.ready
  * console.log(node.alertmanager?.silences())
  */
