@@ -73,6 +73,8 @@ describe('code blocks in the documentation', () => {
     ['sh', 'hearsay memebrs', 'unknown command'],
     ['sh', 'A=1 hearsay agent \\\n  --nmae a &', 'unknown option'],
     ['sh', 'diff <(hearsay-lab study run) b', 'missing required argument'],
+    ['sh', 'hearsay-lab study run bitcoin --set ovrelap=0.8', 'no parameter "ovrelap"'],
+    ['sh', 'hearsay-lab study run bitcoin --set overlap=8', 'overlap is 8'],
     ['sh', 'echo "a', 'unexpected EOF'],
     ['yaml', 'nmae: a', 'nmae'],
     ['yaml', 'swim: { probeTimeoutMs: -1 }', 'probeTimeoutMs'],

@@ -17,6 +17,9 @@ export interface Block {
 /** How a block is tested. */
 export type Treatment = 'executed' | 'compared' | 'excerpt' | 'validated' | 'rendered' | 'untested'
 
+/** A line of an `sh` block that takes too long for the test suites. The nightly check `lab-commands` runs these. */
+export const SLOW_COMMAND: RegExp = /^hearsay-lab (?:study run|plan) /
+
 const FENCE = /(?:<!--((?:(?!-->)[\s\S])*)-->\s*)?^( *)(`{3,}|~{3,})(\S*) ?(.*)\n([\s\S]*?)^\2\3$/dgm
 
 const TREATMENTS: readonly (readonly [RegExp, Treatment])[] = [

@@ -2,8 +2,11 @@ import { existsSync, readFileSync } from 'node:fs'
 import { type Command, CommanderError } from 'commander'
 import { createFullProgram } from '../../packages/agent/src/cli/program.ts'
 import { createProgram } from '../../packages/lab/src/cli/program.ts'
+import { chooseStudy } from '../../packages/lab/src/cli/studies/choose-study.ts'
+import type { StudyRunOptions } from '../../packages/lab/src/cli/studies/run-study-command.ts'
 import { experiments } from '../../packages/lab/src/experiments/index.ts'
 import { studies } from '../../packages/lab/src/studies/index.ts'
+import { resolveParameters } from '../../packages/lab/src/studies/run-study.ts'
 import { inProject } from '../support/project.ts'
 import { listChecks } from '../verify/suites.ts'
 
@@ -44,7 +47,9 @@ export function invocationsIn(script: string): string[][] {
 export async function usageError([name, ...args]: readonly string[]): Promise<string | undefined> {
   const program = name === 'hearsay' ? await createFullProgram() : createProgram()
   silence(program)
-  program.hook('preAction', () => {
+  program.hook('preAction', (_program, command) => {
+    if (command.parent?.name() === 'study' && command.name() === 'run')
+      resolveParameters(chooseStudy(command.args[0] ?? ''), { parameters: command.opts<StudyRunOptions>().set ?? {} })
     throw new CommanderError(0, 'parsed', 'parsed')
   })
   try {
