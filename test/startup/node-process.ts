@@ -2,11 +2,11 @@
 import { createSocket } from 'node:dgram'
 import { createNode, type HearsayError, type NodeOptions } from '../../packages/hearsay/src/index.ts'
 
-const options = JSON.parse(process.argv[2] ?? '') as NodeOptions
+const [options, seedOptions] = JSON.parse(process.argv[2] ?? '') as NodeOptions[]
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
 
 createSocket('udp4').bind(53, '127.0.0.1') // a name server that never responds
-await createNode({ name: 'seed', bind: '127.0.0.1:7000' })
+await createNode({ name: 'seed', bind: '127.0.0.1:7000', insecure: true, ...seedOptions })
 try {
   const node = await createNode({ insecure: true, ...options })
   print(`advertises ${node.address}`)

@@ -33,14 +33,19 @@ const LINK_LOCAL = [...device('meta', '169.254.172.2/22'), 'address add fe80::1/
 const UPLINK_V6 = [...device('eth6', 'fd00::2/64'), 'route add default via fd00::1']
 
 /** Runs a node on a machine that the `ip` commands configure, and returns the first lines that it prints. */
-async function run(commands: readonly string[], options: NodeOptions, count = 1): Promise<string[]> {
+async function run(
+  commands: readonly string[],
+  options: NodeOptions,
+  count = 1,
+  seed: NodeOptions = {},
+): Promise<string[]> {
   const script = [
     ...['link set lo up', ...commands].map((command) => `ip ${command}`),
     ...['resolv.conf', 'hosts'].map((file) => `mount --bind ${join(folder, file)} /etc/${file}`),
     'while ip link | grep -q "state \\(DOWN\\|LOWER\\)"; do sleep 0.1; done', // a new link takes a moment to come up
     'exec "$@"',
   ].join(' && ')
-  const node = [process.execPath, builtScript('test/startup/node-process.js'), JSON.stringify(options)]
+  const node = [process.execPath, builtScript('test/startup/node-process.js'), JSON.stringify([options, seed])]
   const lines: string[] = []
   const unshare = ['--net', '--mount', 'sh', '-c', script, 'sh', ...node]
   const child = new TestProcess('unshare', unshare, {}, (line) => lines.push(line))
@@ -71,6 +76,19 @@ describe.concurrent('a node that binds to a wildcard address', () => {
 
   it('recognizes itself as a seed by another of its addresses', async () => {
     expect(await run(UPLINK, { bind: '0.0.0.0', join: '127.0.0.1' }, 2)).toContain('ready with 1')
+  })
+})
+
+describe.concurrent('a node that binds to loopback', () => {
+  const options = { join: '127.0.0.1:7000' }
+
+  it('warns that a member on another machine cannot reach it', async () => {
+    expect(await run(UPLINK, options, 3, { advertise: '10.9.0.7:7000' })).toContain('ERR_NO_ADVERTISE undefined')
+  })
+
+  it('does not warn about a member at another address of its own machine', async () => {
+    const lines = await run(UPLINK, options, 2, { bind: '0.0.0.0:7000' })
+    expect(lines).toEqual(['advertises 127.0.0.1:7946', 'ready with 2'])
   })
 })
 

@@ -6,6 +6,7 @@ import type { AnyPlugin } from '../node/plugin.ts'
 import { startNode } from '../node/start-node.ts'
 import type { HearsayNode } from '../plugins/plan-node.ts'
 import { defaultAdvertiseAddress } from './advertise-address.ts'
+import { loopbackWarning } from './loopback-warning.ts'
 import { nativeSha256 } from './node-crypto.ts'
 import { checkOptions, type NodeOptions, planSocketNode } from './options.ts'
 import type { PacketFilter } from './packet-filter.ts'
@@ -54,5 +55,8 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   const firstPort = sockets.advertise.port || sockets.bind.port
   const own = sockets.portCount > 1 ? replicaOptions(options, firstPort, address) : options
   const { settings, plugins } = planSocketNode(own, defaultName(address))
-  return (await startNode(host, { settings, plugins: [processWarnings(), ...plugins] })) as HearsayNode<P>
+  return (await startNode(host, {
+    settings,
+    plugins: [processWarnings(), loopbackWarning(), ...plugins],
+  })) as HearsayNode<P>
 }

@@ -2,7 +2,7 @@ import type { NodeWarning } from '../base/errors.ts'
 import type { Plugin } from '../node/plugin.ts'
 
 /** The warnings that mean that a node is not in its cluster, and will not be until someone intervenes. */
-const CODES = ['ERR_NO_SEED', 'ERR_JOIN_REFUSED', 'ERR_NAME_LOST']
+const CODES = ['ERR_NO_SEED', 'ERR_JOIN_REFUSED', 'ERR_NAME_LOST', 'ERR_NO_ADVERTISE']
 
 /**
  * Passes those warnings to `process.emitWarning()`, once per code, unless the application has a logger or a `warning`
