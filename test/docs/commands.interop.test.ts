@@ -71,7 +71,7 @@ function executedPart({ code }: Block): string {
 }
 
 function findBlock(page: string, text = ''): Block {
-  const [block, ...others] = executable.filter((it) => `/${it.page}`.endsWith(`/${page}`) && it.code.includes(text))
+  const [block, ...others] = executable.filter((one) => `/${one.page}`.endsWith(`/${page}`) && one.code.includes(text))
   if (block === undefined || others.length > 0) throw new Error(`${page} must have exactly one block with "${text}"`)
   return block
 }

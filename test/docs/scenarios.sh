@@ -203,7 +203,7 @@ test_strict_mode() {
   done
   HEARSAY_STRICT_OPERATORS=$(< operator.pub) hearsay agent --name web-1 --bind 10.0.0.7:7946 --key-file key \
     --data-dir data --strict-key-file web-1.key --strict-certificate-file web-1.cert
-  serve sent node .build/test/docs/equivocator.js
+  serve sent node .build/test/docs/equivocator-process.js
   await ^proof hearsay evidence list
   block strict-mode.md 'evidence verify'
   printed 'web-3.*topic:orders'

@@ -128,14 +128,8 @@ export const SCENES: readonly (readonly [RegExp, Scene])[] = [
   ],
   [
     /rooms\.move\(/,
-    async (run, { node, peer }) => {
-      const options = { handle: (key: string) => key, balance: true }
-      await peer.ring('rooms', { ...options, state: new Map() }).ready()
-      const rooms = node.ring('rooms', { ...options, state: new Map() })
-      await waitUntil('the node knows that the peer is in the ring', () =>
-        rooms.members().some(({ name }) => name === peer.name),
-      )
-      await rooms.close()
+    async (run, { peer }) => {
+      await peer.ring('rooms', { state: new Map(), handle: (key) => key, balance: true }).ready()
       await run()
     },
   ],
