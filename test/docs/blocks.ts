@@ -60,5 +60,5 @@ export function treatmentOf({ language, mark }: Block): Treatment | undefined {
  */
 export function moduleOf({ page, code, declarations }: Block): string {
   const program = `export {}; ${declarations.replaceAll('\n', ';')}\n${code}`
-  return program.replaceAll("from './", `from '../../../${IMPORT_FOLDERS[page] ?? dirname(page)}/`)
+  return program.replaceAll(/from '(?=\.)/g, `from '../../../${IMPORT_FOLDERS[page] ?? dirname(page)}/`)
 }

@@ -26,6 +26,7 @@ const NOT_EXECUTED: readonly (readonly [line: RegExp, reason: string])[] = [
 const PEERS = [
   ...(['bind9-dnsutils', 'consul', 'coredns', 'etcd', 'iproute2', 'openssl', 'serf'] as const),
   ...(['kubernetes-client', 'kubernetes-server', 'prometheus-alertmanager'] as const),
+  ...(['dnsmasq-base', 'haproxy', 'nginx', 'prometheus'] as const),
 ]
 /** Only stops a scenario that hangs. */
 const TIMEOUT_S = 200

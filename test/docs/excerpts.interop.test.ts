@@ -72,7 +72,7 @@ async function run(block: Block): Promise<ProgramResult> {
     const command = [process.execPath, builtScript('test/docs/excerpts/excerpt-process.js'), outfile, source]
     return await runOnPrivateMachine({ hosts: HOSTS, folders: ['/var/lib', '/run'] }, command, {
       env,
-      timeoutMs: 20_000,
+      timeoutMs: 120_000, // only stops an excerpt that hangs
     })
   } finally {
     rmSync(folder, { recursive: true })

@@ -20,6 +20,9 @@ for address in $OWN; do ip address add "$address/8" dev lan; done
 # Runs a block of a page in this shell. The test replaces the arguments `PAGE ['TEXT IN THE BLOCK']` with a file.
 block() { local file=$1 && shift && source "$file" > /run/log/output 2>&1; }
 
+# Prints the code block of a page that contains this text, such as the configuration of another program.
+fragment() { awk -v RS='```[a-z ]*\n' -v text="$2" 'NR % 2 == 0 && index($0, text)' "$PROJECT/$1" | grep .; }
+
 # Requires that the last block has printed each of these patterns.
 printed() { for pattern; do grep -Eq -- "$pattern" /run/log/output; done; }
 

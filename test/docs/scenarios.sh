@@ -40,6 +40,45 @@ test_tokens() {
   printed '^http://127.0.0.1:8500/ui/#token=.'
 }
 
+test_dns_clients() {
+  hearsay agent --bind 10.0.0.7:7946 --insecure-gossip --name web-1 --service '{"name": "web", "port": 8080}'
+  serve ready node -e 'http.createServer((_, response) => response.end("hello")).listen(8080, () => console.log("ready"))'
+
+  printf '%s\n' defaults 'mode http' 'frontend in' 'bind :80' 'default_backend web' > haproxy.cfg
+  fragment docs/guides/dns.md server-template >> haproxy.cfg
+  serve . haproxy -db -f haproxy.cfg
+  await hello curl -s 127.0.0.1
+
+  fragment docs/guides/dns.md 'forward .' > Corefile
+  serve CoreDNS coredns -dns.port 5301
+  await 10.0.0.7 dig +short @127.0.0.1 -p 5301 web.service.consul
+
+  fragment docs/guides/dns.md rev-server > dnsmasq.conf
+  serve started dnsmasq --no-daemon --no-resolv --port 5302 --conf-file=dnsmasq.conf
+  await 10.0.0.7 dig +short @127.0.0.1 -p 5302 web.service.consul
+  await web-1.node dig +short @127.0.0.1 -p 5302 -x 10.0.0.7
+}
+
+test_reverse_proxy() {
+  fragment docs/guides/dashboard.md ops.example.com > hearsay.yaml
+  hearsay agent --config hearsay.yaml
+  mkdir -p /var/lib/nginx
+  echo "events {} http { access_log off; server { listen 80; $(fragment docs/guides/dashboard.md proxy_pass) } }" > nginx.conf
+  serve . nginx -e stderr -c "$PWD/nginx.conf" -g 'daemon off; error_log stderr notice;'
+  await '<html' curl -sf -H 'Host: ops.example.com' 127.0.0.1/hearsay/ui/
+  await '^200$' curl -s -o /dev/null -w '%{http_code}' -H 'Host: ops.example.com' 127.0.0.1/hearsay/v1/hearsay/health/ready
+}
+
+test_prometheus() {
+  for i in 1 2; do hearsay agent --name web-$i --bind 10.0.0.$i:7946 --insecure-gossip --monitor 10.0.0.$i:8590; done
+  cp deploy/prometheus/hearsay.rules.yaml .
+  echo 'global: { scrape_interval: 1s }' > prometheus.yml
+  fragment deploy/README.md scrape_configs >> prometheus.yml
+  serve 'ready to receive' prometheus --config.file=prometheus.yml --storage.tsdb.path=data
+  await '"2"]' curl -s 127.0.0.1:9090/api/v1/query --data-urlencode 'query=sum(up{job="hearsay"})'
+  await '"alerting"' curl -s 127.0.0.1:9090/api/v1/rules
+}
+
 test_permanent_token() {
   block access-control.md '--token-file'
   printed alive

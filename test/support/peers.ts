@@ -17,6 +17,8 @@ const DEBIAN_PEERS = [
   'nftables',
   'chromium-headless-shell',
   'haproxy',
+  'dnsmasq-base',
+  'nginx',
   'bind9-dnsutils',
 ] as const
 
@@ -40,6 +42,7 @@ const EXECUTABLES: Readonly<Record<string, string>> = {
   nftables: 'nft',
   seaweedfs: 'weed',
   'bind9-dnsutils': 'dig',
+  'dnsmasq-base': 'dnsmasq',
   'kubernetes-server': 'kube-apiserver',
   'kubernetes-client': 'kubectl',
 }
