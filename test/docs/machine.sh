@@ -76,6 +76,7 @@ run() {
     'serf agent'* | 'consul agent'*) serve 'agent running' "$@" ;;
     'serf monitor'*) serve 'INFO|info' "$@" ;;
     'node '*server.js*) serve 'is ready|127.0.0.1:' "$@" ;;
+    'hearsay doctor') command "$@" || [[ $? == 4 ]] ;; # on a busy machine it warns of event loop lag
     *) command "$@" ;;
   esac
 }

@@ -39,7 +39,9 @@ export type WireErrorCode =
  * The only error that decoders throw. It indicates invalid input, not a bug in this node.
  *
  * @example
- * throw new WireError('ERR_OUT_OF_RANGE', 'a percentage must be at most 100')
+ * function checkPercentage(value: number): void {
+ *   if (value > 100) throw new WireError('ERR_OUT_OF_RANGE', 'a percentage must be at most 100')
+ * }
  */
 export class WireError extends Error {
   readonly code: WireErrorCode

@@ -14,8 +14,9 @@ import { NodeCrypto } from './node-crypto.ts'
  *
  * @throws {HearsayError} `ERR_BAD_KEY` if a key is malformed or of the wrong kind.
  * @example
- * const [operator, member] = [createKeyPair(), createKeyPair()]
- * await node.revoke(createRevocation({ publicKey: member.publicKey, operatorKey: operator.privateKey }))
+ * const operatorKey = await readFile('operator.key', 'utf8')
+ * const publicKey = await readFile('web-3.pub', 'utf8')
+ * await node.revoke(createRevocation({ publicKey, operatorKey }))
  */
 export function createRevocation(request: { readonly publicKey: string; readonly operatorKey: string }): string {
   checkOptionTypes(request, { publicKey: ['string'], operatorKey: ['string'] })
@@ -28,9 +29,9 @@ export function createRevocation(request: { readonly publicKey: string; readonly
  *
  * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_BAD_OPTION`.
  * @example
- * const operatorKey = createKeyPair().privateKey
- * const authorization = authorizeKeyChange({ operation: 'use', key: '3fa9c1d2', ring: node.keys.ring, operatorKey })
- * await node.keys.use('3fa9c1d2', { authorization })
+ * const operatorKey = await readFile('operator.key', 'utf8')
+ * const authorization = authorizeKeyChange({ operation: 'install', key, ring: node.keys.ring, operatorKey })
+ * await node.keys.install(key, { authorization })
  */
 export function authorizeKeyChange(change: KeyChange): string {
   const types = { operation: ['string'], key: ['string', 'object'], ring: ['array'], keepMs: ['number'] } as const
@@ -48,7 +49,7 @@ export function authorizeKeyChange(change: KeyChange): string {
  * @returns What it proves, or `undefined` if it proves nothing about a member of that cluster.
  * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_BAD_OPTION` if `trusted` is invalid.
  * @example
- * const operators = [createKeyPair().publicKey]
+ * const operators = [await readFile('operator.pub', 'utf8')]
  * for (const { text } of node.proofs()) console.log(verifyProof(text, { operators })?.name)
  */
 export function verifyProof(

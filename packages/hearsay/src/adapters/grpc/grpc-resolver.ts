@@ -32,7 +32,7 @@ export interface GrpcResolverOptions {
  * @throws {HearsayError} `ERR_BAD_OPTION` if an argument is invalid.
  * @example
  * const grpc = await import('@grpc/grpc-js')
- * await createNode({ bind: '0.0.0.0:7946', join: '10.0.0.1', key: process.env.HEARSAY_KEY, plugins: [grpcResolver(grpc)] })
+ * await createNode({ bind: '0.0.0.0:7946', join: '10.0.0.1', key: process.env['HEARSAY_KEY'], plugins: [grpcResolver(grpc)] })
  * const client = new grpc.Client('hearsay:///orders', grpc.credentials.createInsecure())
  */
 export function grpcResolver(grpc: GrpcModule, options: GrpcResolverOptions = {}): Plugin {

@@ -59,8 +59,9 @@ export interface ClockApi {
  *
  * @throws {OptionError} If an option is invalid.
  * @example
- * const node = await createNode({ plugins: [clock({ minMembers: 3 })] })
- * await node.clock.waitUntil(Date.parse('2030-01-01T00:00:00Z'))
+ * const node = await createNode({ plugins: [clock()] })
+ * await node.clock.ready()
+ * await node.clock.waitUntil(node.clock.now() + 100)
  */
 export function clock(options: Partial<ClockOptions> = {}): Plugin<ClockApi> {
   const settings = resolveNumericOptions('clock', DEFAULTS, LIMITS, options)

@@ -33,7 +33,7 @@ export interface KeysApi {
  * and with `ERR_BAD_KEY` or `ERR_FILE` if the file is invalid or unreadable.
  *
  * @example
- * const node = await createNode({ keyring: '/var/lib/app/keyring.json' })
+ * const node = await createNode({ keyring: '/var/lib/app/keyring.json', key: process.env['HEARSAY_KEY'] })
  * console.log(node.keys.ring)
  */
 export function keys({ keyring: path }: KeysOptions = {}): Plugin<KeysApi> {

@@ -59,7 +59,7 @@ const STORE_SETTINGS = Object.keys(STORE_DEFAULTS).filter((setting) => setting !
  *
  * @example
  * const node = await createNode({ plugins: [mailbox()] })
- * const mail = await node.mailbox('chat', { durable: '/var/lib/chat/mail' })
+ * const mail = await node.mailbox('chat', { durable: '/var/lib/chat/mail', replicas: 1 })
  * await mail.send('bob', 'hello', { id: 'alice/1' })
  */
 export function mailbox(...none: []): Plugin<MailboxApi> {

@@ -110,7 +110,7 @@ export class Mailbox implements AsyncDisposable {
    * @throws {HearsayError} Also `ERR_TOO_LARGE`; `ERR_MAILBOX_FULL` if the recipient has `maxMessages` messages;
    *   `ERR_STORE_FULL`; `ERR_CORRUPT`; `ERR_BAD_OPTION`. After these, nothing was stored.
    * @example
-   * const mail = await (await createNode({ plugins: [mailbox()] })).mailbox('chat')
+   * const mail = await node.mailbox('chat')
    * await mail.send('bob', 'hello', { id: 'alice/1', ttlMs: 3_600_000 })
    */
   async send(to: string, payload: string | Uint8Array, options: MailboxSendOptions = {}): Promise<MailboxSendResult> {
@@ -158,7 +158,7 @@ export class Mailbox implements AsyncDisposable {
    *
    * @throws {HearsayError} `ERR_BAD_OPTION`
    * @example
-   * const mail = await (await createNode({ plugins: [mailbox()] })).mailbox('chat')
+   * const mail = await node.mailbox('chat')
    * for await (const { id, text } of mail.receive('bob')) {
    *   console.log(text)
    *   await mail.ack('bob', id)
@@ -224,7 +224,7 @@ export class Mailbox implements AsyncDisposable {
    * {@link receive}.
    *
    * @example
-   * const mail = await (await createNode({ plugins: [mailbox()] })).mailbox('chat')
+   * const mail = await node.mailbox('chat')
    * for await (const { to, id } of mail.expired()) {
    *   console.warn(`message ${id} did not reach ${to}`)
    *   await mail.discard(to, id)

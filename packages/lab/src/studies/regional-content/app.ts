@@ -48,7 +48,7 @@ export type Server = HearsayNode<[ReturnType<typeof rumor>]>
  *
  * @example
  * import { onItem, publishItem, serverOptions } from './app.ts'
- * const cluster = { bind: '0.0.0.0:7946', join: '10.0.0.1', key: process.env.HEARSAY_KEY }
+ * const cluster = { bind: '0.0.0.0:7946', join: '10.0.0.1', key: process.env['HEARSAY_KEY'] }
  * const server = await createNode({ ...cluster, ...serverOptions('Tamil') })
  * onItem(server, (item) => console.log(item.body))
  * await publishItem(server, { language: 'Tamil', id: 'p1', body: 'வணக்கம்' })

@@ -22,7 +22,8 @@ const MIN_PAUSE_MS = 1000
  * in order, or a gap. The README in this folder describes the protocol.
  *
  * @example
- * function setup({ mount, node, host }: PluginContext): void {
+ * // Every node already has this layer, from the pubsub plugin.
+ * function mountTopics({ mount, node, host }: PluginContext): void {
  *   const tracer = { onArrival() {}, onDuplicate() {} }
  *   const local = { name: node.name, instance: Number.parseInt(node.instance, 16), clock: () => host.elapsed(), tracer }
  *   mount(TOPIC_PROTOCOL, (own, members) => new Topics(own, { ...local, peers: members }, RETENTION_DEFAULTS))
