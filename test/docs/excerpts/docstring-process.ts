@@ -1,7 +1,7 @@
 // Runs examples of the API reference on a private machine, one after the other. The arguments are their compiled files.
 import { mkdirSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
-import type { PluginContext } from 'hearsay/plugins'
+import type { Plugin, PluginContext } from 'hearsay/plugins'
 import { defineAmbient } from './ambient.ts'
 import { testing } from './library.ts'
 import { startSeed, startServers } from './servers.ts'
@@ -43,7 +43,7 @@ async function run(example: Example): Promise<void> {
   const result = example
     .run(firstItem, (callback) => timers.push(callback))
     .then(async (setup) => {
-      for (const callback of timers) await callback()
+      for (const timer of timers) await timer()
       return setup
     })
   while ((await Promise.race([result, setImmediate('pending')])) === 'pending') {
@@ -64,6 +64,7 @@ async function installPlugin(setup: (context: PluginContext) => void): Promise<v
   const net = testing.virtualNetwork()
   const disk = new testing.MemoryDisk()
   disk.writeFile('model.bin', 'weights')
-  const node = await net.createNode({ disk, plugins: [{ name: 'example', setup: (context) => (setup(context), {}) }] })
+  const plugin: Plugin = { name: 'example', setup: (context) => (setup(context), {}) }
+  const node = await net.createNode({ disk, plugins: [plugin] })
   await net.settle(node.leave())
 }
