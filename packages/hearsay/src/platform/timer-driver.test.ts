@@ -16,13 +16,13 @@ interface Seen {
   readonly lags: number[]
 }
 
-function driver(): { driver: TimerDriver; seen: Seen } {
+function driver(clock?: PausableClock): { driver: TimerDriver; seen: Seen } {
   const seen: Seen = { fired: [], lags: [] }
   const target = {
     onTimer: (kind: number) => seen.fired.push(kind),
     onLag: (ms: number) => seen.lags.push(ms),
   }
-  const timers = new TimerDriver()
+  const timers = new TimerDriver(clock)
   timers.start({ ...target, onError: (error) => expect.unreachable(String(error)) })
   return { driver: timers, seen }
 }
@@ -46,11 +46,16 @@ describe('PausableClock', () => {
 
 describe('TimerDriver', () => {
   it('fires timers in order', async () => {
-    const { driver: timers, seen } = driver()
+    let real = 0
+    const { driver: timers, seen } = driver(new PausableClock(() => real))
     timers.setTimer(30, 3, 0)
     timers.setTimer(10, 1, 0)
     timers.clearTimer(timers.setTimer(15, 9, 0))
     timers.setTimer(20, 2, 0)
+    real = 10
+    await waitUntil('the first timer fires', () => seen.fired.length > 0)
+    expect(seen.fired).toEqual([1])
+    real = 30
     await waitUntil('the last timer fires', () => seen.fired.includes(3))
     expect(seen.fired).toEqual([1, 2, 3])
     timers.close()
