@@ -5,15 +5,20 @@ import { virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { PeerServer } from '../support/peer-server.ts'
 import { requirePeer } from '../support/skips.ts'
 
-/** Virtual nodes with a real Redis server. Virtual time stands still during a call to Redis, so no timeout is accidental. */
+/**
+ * Virtual nodes with a real Redis server, whose script reads the virtual clock. Virtual time stands still during a call to
+ * Redis, so no timeout is accidental.
+ */
 async function setUp(client: Redis, options: CacheOptions = {}) {
   const net = virtualNetwork()
   const calls = new Set<Promise<unknown>>()
   const hanging = new Set<number>()
   const redisOf = (index: number): CacheRedis => ({
-    eval(...args) {
+    eval(script, ...args) {
       if (hanging.has(index)) return new Promise(() => {})
-      const call = client.eval(...args).finally(() => calls.delete(call))
+      const call = client
+        .eval(script.replace("redis.call('TIME')", `{1, ${Math.floor(net.now * 1000)}}`), ...args)
+        .finally(() => calls.delete(call))
       calls.add(call)
       return call
     },
@@ -77,6 +82,30 @@ describe('a cache with Redis as its second level', () => {
       expect(await read(a, 'newer')).toBe('newer')
     },
   )
+
+  it('is not filled with a value that is built from an entry whose invalidation is under way', async ({ client }) => {
+    const { net, nodes, a, b, c, advance, settle, read } = await setUp(client)
+    const page = (one: Cache, name: string) =>
+      settle(one.wrap('page', () => one.wrap('user:1', () => name, { tags: ['team'] }), { tags: ['team'] }))
+    await read(b, 'old')
+    const release = net.holdMessages(nodes[0] as (typeof nodes)[0])
+    await settle(a.invalidateTag('team'))
+    expect(await page(b, 'new')).toBe('old')
+    release()
+    await advance(10_000)
+    expect([await page(c, 'new'), await page(b, 'loaded')]).toEqual(['new', 'new'])
+  })
+
+  it('shares a value that is built from another cache, until that one is invalidated', async ({ client }) => {
+    const { nodes, a, b, c, advance, settle } = await setUp(client)
+    const [onA, onB, onC] = nodes.map((node) => node.cache('users')) as [Cache, Cache, Cache]
+    const page = (pages: Cache, users: Cache, name: string) =>
+      settle(pages.wrap('page', () => users.wrap('user:1', () => name)))
+    await advance(1000)
+    expect([await page(a, onA, 'old'), await page(b, onB, 'loaded')]).toEqual(['old', 'old'])
+    await settle(onA.invalidate('user:1'))
+    expect([await page(c, onC, 'new'), await page(b, onB, 'loaded')]).toEqual(['new', 'new'])
+  })
 
   it('works while Redis hangs, and does not read back what was invalidated meanwhile', async ({ client }) => {
     const { nodes, a, b, c, hanging, advance, settle, read } = await setUp(client)

@@ -320,7 +320,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.push, { id: uint, batch: fc.record(invalidationBatch), forward: peers }),
   of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.push, {
     id: uint,
-    batch: fc.record({ ...invalidationBatch, finalEpoch: uint, stopped: uint }),
+    batch: fc.record({ ...invalidationBatch, finalEpoch: uint, finalView: uint, stopped: uint }),
     forward: peers,
   }),
   of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.ack, { id: uint, reached: peers }),
@@ -328,7 +328,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.report, {
     id: uint,
     epoch: uint,
-    settled: fc.record({ coordinator: uint, view: uint, at: uint }),
+    settled: fc.record({ coordinator: uint, view: uint, at: uint, isEstablished: flag, isInDoubt: flag }),
   }),
   of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.reply, { id: uint, coordinator: uint, clock: uint, detour }),
   of(INVALIDATION_PROTOCOL, INVALIDATION_TAGS.reply, {

@@ -1,5 +1,5 @@
 import { Entries } from '../../../packages/hearsay/src/plugins/cache/entries.ts'
-import { Leases } from '../../../packages/hearsay/src/plugins/cache/leases.ts'
+import { InvalidationTimes } from '../../../packages/hearsay/src/plugins/cache/invalidation-times.ts'
 import { cache } from '../../../packages/hearsay/src/plugins/index.ts'
 import { Watermark } from '../../../packages/hearsay/src/protocols/dissemination/invalidation/watermark.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
@@ -112,7 +112,9 @@ async function checkSensitivity(report: Report): Promise<void> {
   }
   const results = {
     'the revocation of loads': await patched(Entries.prototype, { end: endRevoked }, () => fillsStale('local')),
-    'the age of a shared load': await patched(Leases.prototype, { onInvalidated() {} }, () => fillsStale('cluster')),
+    'the age of a shared load': await patched(InvalidationTimes.prototype, { record() {} }, () =>
+      fillsStale('cluster'),
+    ),
     'the age limit': await exceedsBound(Number.POSITIVE_INFINITY),
     gaps: await patched(Watermark.prototype, { declareGap() {} }, exceedsBound),
   }

@@ -381,3 +381,161 @@ describe("coalesce: 'cluster'", () => {
     await net.settle(Promise.all(reads), 1500)
   })
 })
+
+describe('a node that starts during a partition', () => {
+  async function deploy(stop: string, generations = 1, failedTimeoutMs = 300_000) {
+    const setup = await cluster(3, {}, { failedTimeoutMs })
+    const { net, nodes } = setup
+    const majority = nodes.slice(0, 2)
+    net.partition(majority, [nodes[2]])
+    await net.advance(stop === 'leaves while it suspects the others' ? 3500 : 30_000)
+    let [node, reader] = [nodes[2], setup.caches[2]]
+    for (let i = 0; i < generations; i++) {
+      const next = await net.createNode({ join: [nodes[0].name, node.name], plugins: [cache({ failedTimeoutMs })] })
+      net.partition(majority, [next])
+      reader = next.cache('c')
+      await net.advance(1500)
+      if (stop === 'crashes') net.crash(node)
+      else await net.settle(node.leave())
+      node = next
+    }
+    await net.advance(20_000)
+    return { ...setup, node, reader }
+  }
+
+  it.each([
+    ['leaves', 1],
+    ['leaves', 3],
+    ['crashes', 1],
+    ['leaves while it suspects the others', 1],
+  ])('keeps the bound after the member that it replaces %s (%i times)', async (stop, generations) => {
+    const { net, caches, node, reader } = await deploy(stop, generations)
+    await reader.wrap('k', () => 'old')
+    await caches[0].invalidate('k')
+    await net.advance(10_000)
+    expect([reader.get('k'), reader.isConfirmed]).toEqual([undefined, false])
+    expect(node.findings().map(({ code }) => code)).toContain('ERR_CACHE_UNCONFIRMED')
+    net.heal()
+    await net.until(() => reader.isConfirmed, 90_000)
+  })
+
+  it('makes a majority that has stopped waiting drop its entries when the partition heals', async () => {
+    const { net, caches, node, reader } = await deploy('leaves', 1, 40_000)
+    await net.until(() => caches[0].isConfirmed)
+    await caches[0].wrap('k', () => 'old')
+    net.heal()
+    await net.settle(node.join('node-1'))
+    await net.until(() => reader.isConfirmed && caches[0].get('k') === undefined, 10_000)
+  })
+
+  it('is confirmed at once if the only member that it replaces knew of no other', async () => {
+    const { net, nodes } = await cluster(1)
+    const next = await net.createNode({ join: nodes[0].name, plugins: [cache()] })
+    await net.settle(next.ready.then(() => nodes[0].leave()))
+    await net.advance(15_000)
+    expect(next.cache('c').isConfirmed).toBe(true)
+  })
+})
+
+describe('a load that reads other entries', () => {
+  async function nested(options: CacheOptions = {}, innerOptions: CacheOptions = {}) {
+    const setup = await cluster(3, options)
+    const { net, nodes, caches } = setup
+    const users = nodes.map((node) => node.cache('users', innerOptions)) as typeof caches
+    const source = { name: 'old', renders: 0, renderMs: 0 }
+    const user = (i: 0 | 1 | 2) => users[i].wrap('user:1', () => source.name, { tags: ['team'] })
+    const card = (i: 0 | 1 | 2) => caches[i].wrap('card', () => net.sleep(1).then(() => user(i)))
+    const page = (i: 0 | 1 | 2) =>
+      caches[i].wrap('page', async () => {
+        source.renders++
+        const value = await card(i)
+        return net.sleep(source.renderMs).then(() => value)
+      })
+    await net.advance(5000)
+    return { ...setup, users, source, user, page }
+  }
+
+  it.each<[string, (cache: Cache) => Promise<void>]>([
+    ['key', (one) => one.invalidate('user:1')],
+    ['prefix', (one) => one.invalidatePrefix('user:')],
+    ['tag', (one) => one.invalidateTag('team')],
+    ['clear', (one) => one.clear()],
+  ])('is invalidated with them, at any depth and across caches (%s)', async (_, invalidate) => {
+    const { net, users, source, page } = await nested()
+    await net.settle(page(1))
+    await users[0].invalidateTag(Array.from({ length: 3000 }, (_, i) => `other:${i}`))
+    await net.advance(30_000)
+    expect([await net.settle(page(1)), source.renders]).toEqual(['old', 1])
+    source.name = 'new'
+    await invalidate(users[0])
+    await net.advance(100)
+    expect(await net.settle(page(1))).toBe('new')
+  })
+
+  it('does not extend their staleness bound in a partition', async () => {
+    const { net, nodes, users, source, user, page } = await nested()
+    await user(1)
+    net.partition([nodes[0]], nodes.slice(1))
+    source.name = 'new'
+    await users[0].invalidate('user:1')
+    await net.advance(6000)
+    expect(await net.settle(page(1))).toBe('old')
+    await net.advance(4000)
+    expect(await net.settle(page(1))).toBe('new')
+  })
+
+  it('expires with them', async () => {
+    const { net, source, page } = await nested({}, { ttlMs: 1000 })
+    await net.settle(page(1))
+    source.name = 'new'
+    await net.advance(1000)
+    expect(await net.settle(page(1))).toBe('new')
+  })
+
+  it('is not shared with a caller that comes after their invalidation', async () => {
+    const { net, users, source, page } = await nested()
+    source.renderMs = 500
+    const slow = page(1)
+    await net.advance(100)
+    source.name = 'new'
+    await users[1].invalidate('user:1')
+    expect(await net.settle(Promise.all([slow, page(1)]))).toEqual(['old', 'new'])
+  })
+
+  it('depends on what get() returns, but not on what other callers read meanwhile, or on an eviction', async () => {
+    const { net, caches, users, user } = await nested({}, { store: new LRUCache({ max: 1 }) })
+    const unrelated = caches[1].wrap('unrelated', () => net.sleep(100).then(() => 'kept'))
+    await user(1)
+    await caches[1].wrap('copy', () => users[1].get('user:1'))
+    await users[1].wrap('evicts', () => 0)
+    await net.settle(unrelated)
+    expect(caches[1].get('copy')).toBe('old')
+    await users[1].invalidate('user:1')
+    expect([caches[1].get('copy'), caches[1].get('unrelated')]).toEqual([undefined, 'kept'])
+  })
+
+  it('is shared across the cluster, and invalidated on the members that never read them', async () => {
+    const { net, users, source, page } = await nested({ coalesce: 'cluster' })
+    const pages = () => net.settle(Promise.all([page(0), page(1), page(2)]))
+    source.renderMs = 200
+    await pages()
+    await net.advance(30_000)
+    expect([await pages(), source.renders]).toEqual([['old', 'old', 'old'], 1])
+    source.name = 'new'
+    await users[0].invalidateTag('team')
+    await net.advance(100)
+    expect(await pages()).toEqual(['new', 'new', 'new'])
+  })
+
+  it('is not taken from a member that has yet to receive their invalidation', async () => {
+    const { net, users, source, user, page } = await nested({ coalesce: 'cluster' })
+    await user(1)
+    source.renderMs = 1
+    const slow = page(1)
+    await net.advance(1)
+    net.drop('udp')
+    source.name = 'new'
+    await users[0].invalidate('user:1')
+    expect(await net.settle(Promise.all([slow, page(0)]))).toEqual(['old', 'new'])
+  })
+})

@@ -1,28 +1,25 @@
 import type { Invalidation } from '../../protocols/dissemination/invalidation/index.ts'
 import type { CacheStore } from './api.ts'
+import type { Origin } from './dependencies.ts'
 
 /** Invalidated tags are checked on each read. When there are this many, one scan of the store applies them. */
 const MAX_TAGS = 4096
 
-/** A value, and a time no later than the start of its load, on `host.elapsed()`. */
+/** A value, and the load that it came from. */
 export interface Loaded {
   readonly value: unknown
-  readonly loadedAt: number
+  readonly origin: Origin
 }
 
 /** A load in flight. It can fill the cache only while it is the registered load of its key. */
 export interface Load {
-  readonly tags: readonly string[]
-  readonly ttlMs: number
-  readonly startedAt: number
+  readonly origin: Origin
   readonly result: Promise<unknown>
 }
 
 interface Entry extends Loaded {
   /** Tells this cache's entries from those of a previous cache in the same store. */
   readonly owner: symbol
-  readonly tags: readonly string[]
-  readonly expiresAt: number
   /** The number of tag invalidations before the entry was stored. */
   readonly version: number
 }
@@ -43,7 +40,7 @@ export class Entries {
   get(key: string, now: number): Loaded | undefined {
     const entry = this.#store.get(key) as Entry | undefined
     if (entry?.owner !== this.#owner) return undefined
-    if (now < entry.expiresAt && !this.#hasInvalidTag(entry)) return entry
+    if (now < entry.origin.expiresAt && !this.#hasInvalidTag(entry)) return entry
     this.#store.delete(key)
     return undefined
   }
@@ -58,13 +55,11 @@ export class Entries {
   }
 
   /** Ends a load, and stores its result if it has one. Returns false if the load has been revoked. */
-  end(key: string, load: Load, loaded?: Loaded): boolean {
+  end(key: string, load: Load, loaded?: Pick<Loaded, 'value'>): boolean {
     if (this.#loads.get(key) !== load) return false
     this.#loads.delete(key)
     if (loaded === undefined) return true
-    const { value, loadedAt } = loaded
-    const expiresAt = loadedAt + load.ttlMs
-    const entry: Entry = { value, loadedAt, expiresAt, owner: this.#owner, tags: load.tags, version: this.#version }
+    const entry: Entry = { value: loaded.value, origin: load.origin, owner: this.#owner, version: this.#version }
     this.#store.set(key, entry as never)
     return true
   }
@@ -85,7 +80,7 @@ export class Entries {
     const hasPrefix = (key: string): boolean => lengths.some((length) => prefixes.has(key.slice(0, length)))
     for (const tag of tags) this.#tagVersions.set(tag, ++this.#version)
     for (const [key, load] of this.#loads)
-      if (hasPrefix(key) || load.tags.some((tag) => tags.has(tag))) this.#loads.delete(key)
+      if (hasPrefix(key) || load.origin.tags.some((tag) => tags.has(tag))) this.#loads.delete(key)
     if (prefixes.size === 0 && this.#tagVersions.size < MAX_TAGS) return
     const store = this.#store
     for (const key of [...store.keys()] as string[]) {
@@ -101,7 +96,7 @@ export class Entries {
     this.#loads.clear()
   }
 
-  #hasInvalidTag({ tags, version }: Entry): boolean {
-    return tags.some((tag) => (this.#tagVersions.get(tag) ?? 0) > version)
+  #hasInvalidTag({ origin, version }: Entry): boolean {
+    return origin.tags.some((tag) => (this.#tagVersions.get(tag) ?? 0) > version)
   }
 }

@@ -91,7 +91,13 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
         return { cache: { ...layer.multicast.counters, failedMembers: layer.failed, caches: open } }
       })
       context.diagnose(() => {
-        if (caches.size === 0 || layer.failed.length === 0) return []
+        if (caches.size === 0) return []
+        if (layer.failed.length === 0) {
+          if (layer.lost.length === 0) return []
+          const message = `the caches reload entries after maxStaleMs, because these members stopped before they confirmed this node, and may have known of others behind a partition: ${layer.lost.slice(0, 5).join(', ')}`
+          const advice = 'repair the network if it is partitioned; otherwise this ends after failedTimeoutMs'
+          return [{ code: 'ERR_CACHE_UNCONFIRMED', message, advice }]
+        }
         const message = `the caches reload entries after maxStaleMs, because these failed members may be running: ${layer.failed.slice(0, 5).join(', ')}`
         return [
           { code: 'ERR_CACHE_UNCONFIRMED', message, advice: 'restart the members, or remove them with node.remove()' },
@@ -124,6 +130,7 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
             for (const { scope, target } of items) layer.publish({ cache: name, scope, target, isInRedis })
           })
         },
+        find: (name) => caches.get(name),
         onClosed: (name) => void caches.delete(name),
       }
       return {

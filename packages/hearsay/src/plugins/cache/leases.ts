@@ -1,9 +1,6 @@
-import { hashText } from '../../base/text-hash.ts'
 import type { Host } from '../../host/host.ts'
-import type { Invalidation } from '../../protocols/dissemination/invalidation/index.ts'
 import type { Ring, RingApi } from '../ring/api.ts'
 
-const BUCKETS = 1024
 /** The most requests that wait on one owner. Further callers load for themselves. */
 const MAX_WAITING = 10_000
 
@@ -40,16 +37,12 @@ export class Leases {
   readonly #host: Host
   readonly #timeoutMs: number
   readonly #ring: Ring<LeaseRequest, Grant>
-  /** The time of the last invalidation of a key in each hash bucket, and of the last one with a wider scope. */
-  readonly #keyInvalidatedAt = new Float64Array(BUCKETS)
-  #invalidatedAt: number
   readonly #granted = new Map<string, Lease>()
   #waiting = 0
 
   constructor(host: Host, rings: RingApi, name: string, timeoutMs: number) {
     this.#host = host
     this.#timeoutMs = timeoutMs
-    this.#invalidatedAt = host.elapsed()
     this.#ring = rings.ring<LeaseRequest, Grant>(`cache:${name}`, {
       handle: (key, request) => this.#handle(key, request),
     })
@@ -59,14 +52,8 @@ export class Leases {
     )
   }
 
-  onInvalidated({ scope, target }: Pick<Invalidation, 'scope' | 'target'>): void {
-    if (scope === 'key') this.#keyInvalidatedAt[hashText(target) & (BUCKETS - 1)] = this.#host.elapsed()
-    else this.#invalidatedAt = this.#host.elapsed()
-  }
-
-  /** Asks the key's owner. Any failure of the ring gives an empty grant. */
-  async acquire(key: string): Promise<Grant> {
-    const since = Math.max(this.#invalidatedAt, this.#keyInvalidatedAt[hashText(key) & (BUCKETS - 1)] as number)
+  /** Asks the key's owner for a load that started after `since`. Any failure of the ring gives an empty grant. */
+  async acquire(key: string, since: number): Promise<Grant> {
     return this.#request(key, { maxAgeMs: this.#host.elapsed() - since })
   }
 

@@ -9,13 +9,25 @@ import { type Context, warnOfCallback } from '../shared/context.ts'
 import { Operation } from '../shared/pending-operations.ts'
 import type { Cache, CacheEvents, CacheLoader, CacheOptions, CacheStats, CacheGapReason, WrapOptions } from './api.ts'
 import { withDeadline } from './deadline.ts'
+import {
+  hasValidDependencies,
+  type Origin,
+  type OriginCache,
+  packValue,
+  recordRead,
+  trackDependencies,
+  unpackValue,
+} from './dependencies.ts'
 import { Entries, type Load, type Loaded } from './entries.ts'
+import { InvalidationTimes } from './invalidation-times.ts'
 import { Leases } from './leases.ts'
 import { checkKey, checkWrapOptions } from './options.ts'
 import { RedisLevel } from './redis-level.ts'
 
 const DEFAULT_ENTRIES = 10_000
 const MAX_VALUE_BYTES = 8 * 1024 * 1024
+/** The clock that measured the age of a shared value may be this much slower than this node's. */
+const MAX_CLOCK_DRIFT = 0.01
 
 type Item = Pick<Invalidation, 'scope' | 'target'>
 
@@ -33,11 +45,13 @@ export interface CacheOwner {
   hasLeft(): boolean
   /** Sends invalidations to the other members, once it is known whether Redis has them. */
   publish(cache: string, items: readonly Item[], isInRedis: boolean | Promise<boolean>): Promise<void>
+  /** Returns an open cache. */
+  readonly find: (cache: string) => OriginCache | undefined
   onClosed(cache: string): void
 }
 
 /** The plugin's side of an open cache. */
-export interface CacheControl {
+export interface CacheControl extends OriginCache {
   onInvalidated(items: readonly Invalidation[]): void
   onGap(reason: CacheGapReason): void
   isRedisBehind(): boolean
@@ -56,6 +70,7 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
   readonly #redis: RedisLevel | undefined
   readonly #leases: Leases | undefined
   readonly #entries: Entries
+  readonly #invalidationTimes: InvalidationTimes
   /** Each rejects a load in flight, revoked or not. */
   readonly #running = new Set<(error: unknown) => void>()
   readonly #counters = {
@@ -71,6 +86,8 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
   #isClosed = false
   /** @internal */
   readonly control: CacheControl = {
+    name: () => this.name,
+    validAt: (origin) => this.#validAt(origin),
     onInvalidated: (items) => {
       const missing = items.filter(({ isInRedis }) => !isInRedis)
       if (missing.length > 0) void this.#redis?.invalidate(missing, false)
@@ -103,6 +120,7 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     this.#loadTimeoutMs = options.loadTimeoutMs ?? 30_000
     this.#codec = resolveCodec(codec)
     this.#entries = new Entries(store ?? new BoundedMap<string, never>(DEFAULT_ENTRIES))
+    this.#invalidationTimes = new InvalidationTimes(context.host.elapsed())
     // A member that has joined during a failure of Redis may have read what these invalidations remove.
     const onRecovered = (items: readonly Item[]): void => void owner.publish(name, items, true)
     this.#redis = redis && new RedisLevel(context, redis, name, redisTimeoutMs, onRecovered)
@@ -128,8 +146,10 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     const entry = this.#read(key)
     if (entry !== undefined) return entry.value as V
     const running = this.#entries.loadOf(key)
-    const canShare = running !== undefined && this.#isFresh(running.startedAt, host.elapsed())
-    const result = (canShare ? running.result : this.#start(key, load, options)) as Promise<V>
+    const canShare = running !== undefined && this.#mayServe(running.origin, host.elapsed())
+    const shared = canShare ? running : this.#start(key, load, options)
+    recordRead(shared.origin)
+    const result = shared.result as Promise<V>
     if (signal === undefined) return result
     const operation = new Operation(host, signal)
     return operation.race(result).finally(() => operation.dispose())
@@ -176,21 +196,41 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     return now - Math.max(loadedAt, this.#owner.watermark()) < this.#maxStaleMs && !this.#owner.hasLeft()
   }
 
+  #mayServe(origin: Origin, now: number): boolean {
+    return this.#isFresh(origin.loadedAt, now) && hasValidDependencies(origin)
+  }
+
+  /** A load that this node does not hold, after an eviction or because another member ran it, is judged by its time. */
+  #validAt(origin: Origin): number | undefined {
+    const { key, tags, loadedAt, expiresAt } = origin
+    const now = this.#owner.now()
+    const isValid =
+      now < expiresAt &&
+      this.#isFresh(loadedAt, now) &&
+      (this.#entries.get(key, now)?.origin === origin ||
+        this.#entries.loadOf(key)?.origin === origin ||
+        this.#invalidationTimes.latest(key, tags) < loadedAt)
+    return isValid ? Math.max(loadedAt, this.#owner.watermark()) : undefined
+  }
+
   #read(key: string): Loaded | undefined {
     if (this.#isClosed) throw this.#closedError()
     const now = this.#owner.now()
     const entry = this.#entries.get(key, now)
-    const isHit = entry !== undefined && this.#isFresh(entry.loadedAt, now)
+    const isHit = entry !== undefined && this.#mayServe(entry.origin, now)
+    if (isHit) recordRead(entry.origin)
     this.#counters[isHit ? 'hits' : 'misses']++
     return isHit ? entry : undefined
   }
 
-  #start(key: string, loader: CacheLoader<unknown>, { tags = [], ttlMs = this.#ttlMs }: WrapOptions): Promise<unknown> {
+  #start(key: string, loader: CacheLoader<unknown>, { tags = [], ttlMs = this.#ttlMs }: WrapOptions): Load {
     const controller = new AbortController()
     let resolve: (value: unknown) => void = () => {}
     let reject = resolve
     const result = new Promise((...settlers) => ([resolve, reject] = settlers))
-    const load: Load = { tags: [...tags], ttlMs, startedAt: this.#owner.context.host.elapsed(), result }
+    const loadedAt = this.#owner.context.host.elapsed()
+    const origin: Origin = { cache: this.control, key, tags: [...tags], loadedAt, expiresAt: loadedAt + ttlMs }
+    const load: Load = { origin, result }
     const fail = (error: unknown): void => {
       this.#running.delete(fail)
       this.#entries.end(key, load)
@@ -205,36 +245,41 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
         return controller.signal // Node.js creates it on first use, which takes longer than the rest of a load
       },
     }
-    this.#fetch(key, load, () => loader(context))
+    this.#fetch(origin, ttlMs, () => loader(context))
       .then((loaded) => {
+        origin.expiresAt = origin.loadedAt + ttlMs
         if (!this.#entries.end(key, load, loaded)) this.#counters.revokedLoads++
         this.#running.delete(fail)
         return resolve(loaded.value)
       })
       .catch(fail)
-    return result
+    return load
   }
 
-  /** Gets a value from Redis, another member or the loader. */
-  async #fetch(key: string, { tags, ttlMs, startedAt }: Load, callLoader: () => unknown): Promise<Loaded> {
+  /** Gets a value from Redis, another member or the loader, and completes its origin. */
+  async #fetch(origin: Origin, ttlMs: number, callLoader: () => unknown): Promise<Pick<Loaded, 'value'>> {
     const { host } = this.#owner.context
+    const { key, tags } = origin
     const maxAgeMs = Math.min(ttlMs, this.isConfirmed ? ttlMs : this.#maxStaleMs)
-    const stored = this.#redis && (await this.#redis.read(key, tags, maxAgeMs, this.#loadTimeoutMs))
-    const fromRedis = stored && this.#accept(key, stored, startedAt, 'redisHits')
+    let stored = this.#redis && (await this.#redis.read(key, tags, maxAgeMs, this.#loadTimeoutMs))
+    const fromRedis = stored && this.#accept(origin, stored, 'redisHits')
     if (fromRedis !== undefined) return fromRedis
-    const grant = this.#leases && (await this.#leases.acquire(key))
-    const fromMember = grant && this.#accept(key, grant, startedAt, 'clusterHits')
+    if (stored?.bytes !== undefined) stored = await this.#redis?.read(key, tags, 0, this.#loadTimeoutMs) // takes a lease
+    const grant = this.#leases && (await this.#leases.acquire(key, this.#invalidationTimes.latest(key, tags)))
+    const fromMember = grant && this.#accept(origin, grant, 'clusterHits')
     if (fromMember !== undefined) return fromMember
     let bytes: Uint8Array | undefined
     try {
       if (this.#isClosed) throw this.#closedError()
       this.#counters.loads++
-      const loadedAt = host.elapsed()
-      const value = await withDeadline(host, this.#loadTimeoutMs, `the loader of "${key}"`, callLoader)
-      if (this.#redis === undefined && this.#leases === undefined) return { value, loadedAt }
-      bytes = this.#encode(key, value)
-      if (stored !== undefined) this.#redis?.fill(key, stored.version, bytes, ttlMs)
-      return { value, loadedAt }
+      origin.loadedAt = host.elapsed()
+      const value = await trackDependencies(origin, () =>
+        withDeadline(host, this.#loadTimeoutMs, `the loader of "${key}"`, callLoader),
+      )
+      if (this.#redis === undefined && this.#leases === undefined) return { value }
+      bytes = packValue(origin, this.#encode(key, value), this.#owner.find)
+      if (stored !== undefined && bytes !== undefined) this.#redis?.fill(key, stored.version, bytes, ttlMs)
+      return { value }
     } finally {
       if (grant?.lease !== undefined) this.#leases?.release(key, grant.lease, bytes)
     }
@@ -242,7 +287,7 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
 
   #encode(key: string, value: unknown): Uint8Array {
     const bytes = encodeValue(this.#codec, value)
-    if (bytes.length <= MAX_VALUE_BYTES) return new Uint8Array(bytes)
+    if (bytes.length <= MAX_VALUE_BYTES) return bytes
     throw new HearsayError(
       'ERR_TOO_LARGE',
       `the value of "${key}" has ${bytes.length} bytes, but a shared value has at most 8 MiB`,
@@ -251,20 +296,23 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
 
   /** Decodes a value that was loaded elsewhere, `ageMs` before this node asked for it, if it is recent enough. */
   #accept(
-    key: string,
+    origin: Origin,
     { bytes, ageMs = 0 }: { readonly bytes?: Uint8Array | undefined; readonly ageMs?: number },
-    askedAt: number,
     counter: 'redisHits' | 'clusterHits',
-  ): Loaded | undefined {
+  ): Pick<Loaded, 'value'> | undefined {
     const { context } = this.#owner
-    const loadedAt = askedAt - Math.max(0, ageMs)
+    const loadedAt = origin.loadedAt - Math.max(0, ageMs)
     if (bytes === undefined || !this.#isFresh(loadedAt, context.host.elapsed())) return undefined
     try {
-      const value = this.#codec.decode(bytes)
+      const shared = unpackValue(bytes, loadedAt - ageMs * MAX_CLOCK_DRIFT, this.#owner.find)
+      if (shared === undefined) return undefined
+      const value = this.#codec.decode(shared.value)
       this.#counters[counter]++
-      return { value, loadedAt }
+      origin.loadedAt = loadedAt
+      if (shared.dependencies.length > 0) origin.dependencies = new Set(shared.dependencies)
+      return { value }
     } catch (error) {
-      const message = `cache "${this.name}" reloads "${key}", whose shared value it cannot decode: ${errorMessage(error)}`
+      const message = `cache "${this.name}" reloads "${origin.key}", whose shared value it cannot decode: ${errorMessage(error)}`
       context.warn({ code: 'ERR_UNDECODABLE', message })
       return undefined
     }
@@ -278,6 +326,8 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     const published = this.#owner.publish(this.name, items, this.#redis?.invalidate(items, true) ?? false)
     this.#apply(items)
     await published
+    // Until now, other members' watermarks could pass these invalidations, and vouch for values that lack them.
+    this.#invalidationTimes.record(items, this.#owner.context.host.elapsed())
   }
 
   #apply(items: readonly Item[]): void {
@@ -288,7 +338,7 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
   }
 
   #drop(items: readonly Item[]): void {
-    for (const item of items) this.#leases?.onInvalidated(item)
+    this.#invalidationTimes.record(items, this.#owner.context.host.elapsed())
     try {
       this.#entries.invalidate(items)
     } catch (error) {

@@ -28,6 +28,8 @@ const REPORT_MS = { min: 1000, perMember: 4 }
 const PROBE_INTERVAL_MS = 2000
 /** Longer than a node takes to leave after its final batch. */
 const MAX_LEAVE_MS = 30_000
+/** A node that is in doubt for `gap` is probably cut off. It waits for `max` at most, as for a member to be reaped. */
+const DOUBT_MS = { gap: 10_000, max: 86_400_000 }
 
 /** Broadcasts invalidations, and tracks the time before which this node has missed none. */
 export class Invalidations implements Layer<InvalidationMessage> {
@@ -65,6 +67,11 @@ export class Invalidations implements Layer<InvalidationMessage> {
   /** The names of the failed members that keep the watermark from advancing. */
   get failed(): string[] {
     return [...this.#failed].map(({ name }) => name)
+  }
+
+  /** The names of the members whose loss keeps this node from being established. */
+  get lost(): string[] {
+    return this.watermark.isInDoubt ? [...this.watermark.lost.values()].map(({ name }) => name) : []
   }
 
   /** Whether a member has yet to acknowledge a batch of this node. */
@@ -131,6 +138,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     else if (kind === TIMERS.detour) this.watermark.onDetourTimer(key)
     else if (!this.#hasLeft) {
       if (this.#failed.size > 0) this.#checkFailed()
+      if (this.watermark.isInDoubt) this.#checkLost()
       this.#checkLeaving()
       this.watermark.report()
       if (this.watermark.isEstablished && this.#newcomers.size === 0) this.#early = []
@@ -147,6 +155,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     const known = this.#view.members.get(member.peer)
     if (known === undefined) return this.multicast.forget(member.peer)
     this.#remove(known)
+    this.watermark.lost.set(known.instance, { ...known, since: this.#env.now() })
     if (member.state !== 'left' && !known.isStopped)
       this.#failed.add({ ...known, since: this.#env.now(), probedAt: Number.NEGATIVE_INFINITY })
     // A member that left may not have known a new node, and so have sent it no final batch.
@@ -156,7 +165,9 @@ export class Invalidations implements Layer<InvalidationMessage> {
 
   #onJoined({ peer, node: name }: MemberView): void {
     this.#release((member) => member.name === name || member.peer === peer)
-    this.#view.add(peer, name, this.#node.peers.instanceOf(peer) ?? 0)
+    const instance = this.#node.peers.instanceOf(peer) ?? 0
+    this.#view.add(peer, name, instance)
+    this.watermark.lost.delete(instance)
     if (this.#early.length > 0 && this.#newcomers.add(peer).size === 1) this.#env.setTimer(0, TIMERS.flush, 0)
     if (this.#isComplete && this.#newcomers.size === 0) this.#sendFinal([peer])
   }
@@ -167,7 +178,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
     this.multicast.forget(member.peer)
   }
 
-  #apply({ publisher, sequence, items, finalEpoch, stopped }: Batch): void {
+  #apply({ publisher, sequence, items, finalEpoch, finalView, stopped }: Batch): void {
     const version = `${publisher}.${sequence}`
     if (this.#applied.has(version)) return
     this.#applied.set(version, true)
@@ -177,6 +188,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
     const member = [...this.#view.members.values()].find(({ instance }) => instance === (stopped ?? publisher))
     if (member === undefined) return
     if (stopped !== undefined) return void (member.isStopped = true)
+    if (finalView === undefined || this.#view.revisionOf(finalView) === undefined)
+      this.watermark.lost.set(member.instance, { ...member, since: this.#env.now() })
     this.#remove(member)
     this.#leaving.set(member, this.#env.now())
     const { epoch, isEstablished } = this.watermark
@@ -207,7 +220,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   #sendFinal(members: Iterable<PeerId>): void {
-    this.#send(this.#batch({ items: [], finalEpoch: this.watermark.epoch }), this.#node.clock(), members)
+    const finalView = this.#failed.size > 0 || this.watermark.isInDoubt ? undefined : this.#view.digest
+    this.#send(this.#batch({ items: [], finalEpoch: this.watermark.epoch, finalView }), this.#node.clock(), members)
   }
 
   #pendingSince(): number | undefined {
@@ -232,6 +246,17 @@ export class Invalidations implements Layer<InvalidationMessage> {
       if (this.#node.peers.instanceOf(peer) !== instance || this.#view.members.has(peer)) continue
       this.#view.add(peer, name, instance)
       this.watermark.declareGap()
+    }
+  }
+
+  /** With an epoch of its own, this node makes the members that it does not know clear their caches when they meet. */
+  #checkLost(): void {
+    const { watermark } = this
+    for (const { instance, since } of watermark.lost.values()) {
+      const waitedMs = this.#env.now() - since
+      const hasExpired = waitedMs >= Math.min(DOUBT_MS.max, this.#node.failedTimeoutMs)
+      if (hasExpired) watermark.lost.delete(instance)
+      if (hasExpired || (waitedMs >= DOUBT_MS.gap && watermark.epoch === 0)) watermark.declareGap()
     }
   }
 

@@ -26,6 +26,8 @@ export interface Batch {
   readonly items: readonly Invalidation[]
   /** The publisher is leaving with this epoch, and all members have acknowledged its invalidations. */
   readonly finalEpoch?: number | undefined
+  /** With `finalEpoch`: the digest of the publisher's view, if no member outside that view can be running. */
+  readonly finalView?: number | undefined
   /** An instance whose address has refused a connection. */
   readonly stopped?: number | undefined
 }
@@ -54,6 +56,14 @@ export interface Ack {
   readonly reached: readonly PeerId[]
 }
 
+/** Whether a node's view can lack members that are running. */
+export interface Knowledge {
+  /** All members have known the node at some time, so it knows of each that has failed since. */
+  readonly isEstablished: boolean
+  /** The node has lost a member that may have known of others. */
+  readonly isInDoubt: boolean
+}
+
 /** A member's periodic message to the coordinator. */
 export interface Report {
   readonly tag: typeof INVALIDATION_TAGS.report
@@ -63,7 +73,9 @@ export interface Report {
    * All members of the view with the digest `view` have applied what the sender published before the time `at`, on the
    * clock of the instance `coordinator`.
    */
-  readonly settled?: { readonly coordinator: number; readonly view: number; readonly at: number } | undefined
+  readonly settled?:
+    | ({ readonly coordinator: number; readonly view: number; readonly at: number } & Knowledge)
+    | undefined
   readonly detour?: Detour | undefined
 }
 
@@ -106,9 +118,10 @@ const BATCH = record<Batch>({
   sequence: UINT,
   items: list(ITEM, MAX_BATCH_ITEMS),
   finalEpoch: optional(UINT),
+  finalView: optional(UINT),
   stopped: optional(UINT),
 })
-const SETTLED = optional(record({ coordinator: UINT, view: UINT, at: UINT }))
+const SETTLED = optional(record({ coordinator: UINT, view: UINT, at: UINT, isEstablished: FLAG, isInDoubt: FLAG }))
 const WATERMARK = optional(record({ epoch: UINT, ageMs: UINT }))
 const DETOUR = optional(record<Detour>({ peer: PEER, isSecondHop: FLAG }))
 
@@ -117,7 +130,7 @@ export const INVALIDATION_PROTOCOL: Protocol<InvalidationMessage, InvalidationEv
   name: 'invalidation',
   id: 38,
   bypassesQuarantine: true,
-  version: 1,
+  version: 2,
   tags: INVALIDATION_TAGS,
   codecs: {
     [INVALIDATION_TAGS.push]: record({ id: UINT, batch: BATCH, forward: list(PEER, MAX_PEERS) }),

@@ -1,5 +1,6 @@
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { PeerId } from '../../../core/env.ts'
+import type { Knowledge } from './messages.ts'
 
 const DIGEST_MODULUS = 0x1_0000_0000_0000
 
@@ -13,7 +14,7 @@ export interface ViewMember {
   /** Whether its address has refused a connection. */
   isStopped: boolean
   /** On the coordinator: the member's latest valid report, with the revision of the view that it refers to. */
-  settled?: { readonly at: number; readonly revision: number }
+  settled?: { readonly at: number; readonly revision: number } & Knowledge
 }
 
 /** The members that must acknowledge this node's invalidations, and a digest by which two nodes compare their views. */

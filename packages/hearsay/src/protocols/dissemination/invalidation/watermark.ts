@@ -3,7 +3,7 @@ import { randomUint48 } from '../../../base/rng.ts'
 import type { PeerId } from '../../../core/env.ts'
 import { type InvalidationEnv, type InvalidationNode, TIMERS } from './context.ts'
 import { INVALIDATION_TAGS, type Reply, type Report } from './messages.ts'
-import type { View } from './view.ts'
+import type { View, ViewMember } from './view.ts'
 
 /** A report without a reply is repeated through another member after this time. */
 const DETOUR_AFTER_MS = 400
@@ -31,6 +31,8 @@ export class Watermark {
   epoch = 0
   /** Whether all members have known this node at some time. */
   isEstablished = false
+  /** The members that this node has lost before it was established, by instance. They may have known of others. */
+  readonly lost: BoundedMap<number, ViewMember & { readonly since: number }> = new BoundedMap(64)
 
   /** @param settledAt - Returns the time before which the view has all of this node's invalidations, if it can tell. */
   constructor(env: InvalidationEnv, node: InvalidationNode, view: View, settledAt: () => number | undefined) {
@@ -39,6 +41,10 @@ export class Watermark {
     this.#view = view
     this.#settledAt = settledAt
     this.#lastId = env.random()
+  }
+
+  get isInDoubt(): boolean {
+    return !this.isEstablished && this.lost.size > 0
   }
 
   /** The coordinator, or `undefined` if it is this node. */
@@ -59,14 +65,21 @@ export class Watermark {
     const at = this.#settledAt()
     if (to === undefined) {
       if (this.#view.members.size > 0) this.#confirm(now, this.#minimum(0))
-      else if (at !== undefined) this.time = now
+      else if (at !== undefined && !this.isInDoubt) this.time = now
       return
     }
     const clock = this.#clock
+    const { isEstablished, isInDoubt } = this
     const settled =
       at === undefined || clock === undefined
         ? undefined
-        : { coordinator: clock.coordinator, view: this.#view.digest, at: Math.max(0, Math.floor(at + clock.offset)) }
+        : {
+            coordinator: clock.coordinator,
+            view: this.#view.digest,
+            at: Math.max(0, Math.floor(at + clock.offset)),
+            isEstablished,
+            isInDoubt,
+          }
     const report: Report = { tag: INVALIDATION_TAGS.report, id: ++this.#lastId, epoch: this.epoch, settled }
     this.#sentAt.set(report.id, now)
     this.#unanswered = { to, report }
@@ -100,7 +113,7 @@ export class Watermark {
     const revision = settled?.coordinator === coordinator ? this.#view.revisionOf(settled.view) : undefined
     let watermark: Reply['watermark']
     if (settled !== undefined && revision !== undefined) {
-      member.settled = { at: Math.min(settled.at, now), revision }
+      member.settled = { ...settled, at: Math.min(settled.at, now), revision }
       if (epoch !== 0 && epoch !== this.epoch && !this.#covered.has(epoch)) {
         this.#setEpoch(this.epoch === 0 ? epoch : this.#newEpoch(), this.epoch === 0)
         this.#covered.set(epoch, true)
@@ -127,10 +140,14 @@ export class Watermark {
   #minimum(revision: number): Reply['watermark'] {
     let at = this.#settledAt()
     if (at === undefined) return undefined
+    let { isEstablished, isInDoubt } = this
     for (const { settled } of this.#view.members.values()) {
       if (settled === undefined || settled.revision < revision) return undefined
       at = Math.min(at, settled.at)
+      isEstablished ||= settled.isEstablished
+      isInDoubt ||= settled.isInDoubt
     }
+    if (isInDoubt && !isEstablished) return undefined
     if (this.epoch === 0) this.#setEpoch(this.#newEpoch(), true)
     return { epoch: this.epoch, ageMs: Math.ceil(this.#node.clock() - at) }
   }
