@@ -217,6 +217,11 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(REPAIR_PROTOCOL, REPAIR_TAGS.publications, { publications: fc.array(bytes, { maxLength: 5 }) }),
   of(RENDEZVOUS_PROTOCOL, RENDEZVOUS_TAGS.lookup, { interest: hash, isInterested: flag }),
   of(RENDEZVOUS_PROTOCOL, RENDEZVOUS_TAGS.peers, { interest: hash, peers }),
+  of(RENDEZVOUS_PROTOCOL, RENDEZVOUS_TAGS.query, { interest: hash, search: uint, round: uint, isDatagram: flag }),
+  of(RENDEZVOUS_PROTOCOL, RENDEZVOUS_TAGS.answer, {
+    ...{ interest: hash, search: uint, round: uint, isInterested: flag, hasState: flag },
+    names: fc.array(fc.string(), { maxLength: 8 }),
+  }),
   of(BULK_PROTOCOL, BULK_TAGS.request, { id: hash }),
   of(BULK_PROTOCOL, BULK_TAGS.manifest, { bytes }),
   of(BULK_PROTOCOL, BULK_TAGS.have, { id: hash, first: uint, bits: bytes, wantsReply: flag }),

@@ -134,12 +134,31 @@ export interface PeerDiscovery {
   /**
    * Registers an interest. This node is periodically advertised to other members with that interest, and learns about
    * them.
+   * @param hasState - Returns false while this node has nothing to offer to the others. Default: always true.
    */
-  register(interest: Uint8Array): void
+  register(interest: Uint8Array, hasState?: () => boolean): void
   /** Unregisters an interest. */
   leave(interest: Uint8Array): void
   /** Looks up the members with an interest, without registering it. Results arrive as {@link PeersFoundEvent}s. */
   lookup(interest: Uint8Array): void
+  /**
+   * Starts a search for a registered interest. Its progress and the members that it finds are reported as
+   * {@link PeersFoundEvent}s.
+   * @param maxAsked - Default: all members, which alone proves that there is no further one with the interest.
+   */
+  search(interest: Uint8Array, maxAsked?: number): PeerSearch
+}
+
+/** A search for all members that have an interest. */
+export interface PeerSearch {
+  /** Whether every live member has answered. */
+  readonly isOver: boolean
+  /** The members that have answered that they have state. */
+  readonly holders: readonly PeerId[]
+  /** The names of the members that may have state, but can neither be asked nor be shown to be gone. */
+  readonly missing: readonly string[]
+  /** Sends the next queries. Call it on each event and a few times a second, for as long as more peers are needed. */
+  poll(): void
 }
 
 /** Some of the members that have an interest. The list may be empty. */

@@ -237,8 +237,9 @@ describe('ready()', () => {
     await net.advance(fault === 'freezes' ? 50 : 250) // what a frozen node has already sent would still arrive
     if (fault === 'freezes') net.pause(a)
     else net.crash(a)
+    const code = fault === 'freezes' ? 'ERR_TIMEOUT' : 'ERR_UNAVAILABLE'
     for (const handle of [late, other, late])
-      await expect(net.settle(handle.ready(), 60_000)).rejects.toMatchObject({ code: 'ERR_UNAVAILABLE' })
+      await expect(net.settle(handle.ready({ timeoutMs: 20_000 }))).rejects.toMatchObject({ code })
     if (fault === 'crashes') {
       await net.settle(other.close())
       await net.settle(c.crdt('set', OrSet).ready())

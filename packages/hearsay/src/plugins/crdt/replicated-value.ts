@@ -43,8 +43,8 @@ export interface ReplicatedValueOwner<Api> {
   readonly host: Host
   /** Creates the CRDT object for one handle. The object calls `assertOpen` before each change. */
   createValue(assertOpen: () => void): Api
-  /** Resolves when the value has synced with a peer, or has found that no peer has it open. */
-  catchUp(): Promise<void>
+  /** Implements {@link ReplicatedValue.ready}. */
+  ready(pending: PendingOperations, options: Parameters<ReplicatedValue<Api>['ready']>[0] & object): Promise<void>
   /** Resolves when the updates so far are on disk. */
   flush(): Promise<void>
   /** Hands the state over if this was the last handle. Resolves with what was not confirmed. */
@@ -103,19 +103,18 @@ export class ReplicatedValue<Api>
   }
 
   /**
-   * Resolves when this node has joined the cluster and synced the value with a peer, or has found that no peer has it
-   * open. After a rejection, the replica keeps trying, and `ready()` can be called again.
+   * Resolves when this node has joined the cluster and synced with a complete replica, or has heard from every member
+   * that may have one. After a rejection, the replica keeps trying, and `ready()` can be called again.
    *
-   * @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_UNAVAILABLE` if the peers' states cannot be merged; `ERR_UNAVAILABLE` if
-   *   the peers that had the value failed before they sent it; `ERR_TIMEOUT` if they have not sent it after 60 seconds;
-   *   `ERR_ABORTED`; `ERR_CLOSED`.
+   * @param options - `timeoutMs` defaults to 60,000.
+   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_TOO_LARGE` or `ERR_UNAVAILABLE` if the peers' states cannot be merged;
+   *   `ERR_UNAVAILABLE` if the peers that had the value crashed before they sent it; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * await likes.ready()
    */
-  async ready(options: CrdtOptions = {}): Promise<void> {
-    const { signal } = checkSignalOption(options)
+  async ready(options: CrdtOptions & { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     this.#assertOpen()
-    await this.#pending.run(() => this.#owner.catchUp(), signal)
+    await this.#owner.ready(this.#pending, options)
   }
 
   /**

@@ -4,7 +4,8 @@ import type { PluginContext } from '../../node/plugin.ts'
 import { Escrow } from '../../protocols/state/crdt/escrow.ts'
 import type { Crdt, CrdtReplica, CrdtReplicator, CrdtState, HandoverFailure } from '../../protocols/state/index.ts'
 import type { Finding } from '../../transport/ports.ts'
-import { type CrdtOptions, ReplicatedValue } from './replicated-value.ts'
+import { awaitReady, missingFindings } from '../shared/ready.ts'
+import { type CrdtOptions, type ReplicatedValueOwner, ReplicatedValue } from './replicated-value.ts'
 import { StrandedMonitor } from './stranded-monitor.ts'
 import type { ValueFolder } from './value-folder.ts'
 import { unconfirmedState } from './value-reports.ts'
@@ -77,15 +78,24 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     return this.#replicator.isSynced(this.#name)
   }
 
+  get subject(): string {
+    return `value "${this.#name}"`
+  }
+
+  get missing(): readonly string[] {
+    return this.#replicator.missing(this.#name)
+  }
+
   get finding(): Finding | undefined {
-    return this.isOpen && this.#isSynced ? this.#stranded?.finding : undefined
+    if (!this.isOpen) return undefined
+    return this.#isSynced ? this.#stranded?.finding : missingFindings(this)[0]
   }
 
   openHandle(options: CrdtOptions): ReplicatedValue<Api> {
-    const owner = {
+    const owner: ReplicatedValueOwner<Api> = {
       host: this.#context.host,
       createValue: (assertOpen: () => void) => this.#createValue(assertOpen),
-      catchUp: () => this.#catchUp(),
+      ready: (pending, limits) => awaitReady(this.#context, this, pending, limits),
       flush: () => this.#flush(),
       onClose: (handle: ReplicatedValue<Api>, leave: LeaveOptions) => this.#release(handle, leave),
     }
@@ -157,8 +167,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     })
   }
 
-  async #catchUp(): Promise<void> {
-    await this.#context.node.ready
+  async catchUp(): Promise<void> {
     if (!this.isOpen) return
     await new Promise<void>((resolve, reject) => {
       this.#catchingUp.push({ resolve, reject })

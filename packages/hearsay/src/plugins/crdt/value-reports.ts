@@ -48,7 +48,7 @@ export function clockSkewWarning(name: string, aheadMs: number): NodeWarning {
 }
 
 /** Returns the error with which `ready()` rejects. */
-export function unavailableError(name: string, problem: ValueProblem | 'source-lost' | undefined): HearsayError {
+export function unavailableError(name: string, problem: ValueProblem | 'source-lost'): HearsayError {
   if (problem === 'source-lost') {
     const advice = 'call ready() again when one is back, or close and reopen the value to continue without their state'
     return new HearsayError(
@@ -56,8 +56,6 @@ export function unavailableError(name: string, problem: ValueProblem | 'source-l
       `the peers that had value "${name}" went away before it synced: ${advice}`,
     )
   }
-  if (problem === undefined)
-    return new HearsayError('ERR_TIMEOUT', `value "${name}" has not synced in 60 s: check the connections to its peers`)
   const code = problem.cause === 'size' ? 'ERR_TOO_LARGE' : 'ERR_UNAVAILABLE'
   return new HearsayError(code, `value "${name}" cannot sync: ${problem.reason}`)
 }

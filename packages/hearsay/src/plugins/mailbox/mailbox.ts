@@ -273,12 +273,13 @@ export class Mailbox implements AsyncDisposable {
   }
 
   /**
-   * Resolves when this node has joined the cluster and synced with a peer, or has found that no peer has the mailbox open.
+   * Resolves when this node has joined the cluster and synced with a complete replica, or has heard from every member
+   * that may have one.
    *
    * @throws {HearsayError} As `ReplicatedStore.ready()`.
    */
-  ready(options: Abortable = {}): Promise<void> {
-    return this.#store.ready(options as { signal?: AbortSignal })
+  ready(options: Abortable & { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+    return this.#store.ready(options as { signal?: AbortSignal; timeoutMs?: number })
   }
 
   /**

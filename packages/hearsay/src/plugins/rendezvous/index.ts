@@ -1,6 +1,7 @@
 import type { PeersFoundEvent } from '../../core/ports.ts'
 import type { MountedProtocol, Plugin } from '../../node/plugin.ts'
 import { RENDEZVOUS_PROTOCOL, Rendezvous } from '../../protocols/sampling/index.ts'
+import { trackMissingMembers } from './missing-members.ts'
 
 /**
  * Lets other plugins find the members that share an interest, such as a store or a payload. Interests are registered
@@ -11,6 +12,9 @@ export function rendezvous(): Plugin<MountedProtocol<Rendezvous, PeersFoundEvent
     name: 'rendezvous',
     isInternal: true,
     setup: (context) =>
-      context.mount(RENDEZVOUS_PROTOCOL, (env, peers) => new Rendezvous(env, context.settings.name, peers)),
+      context.mount(
+        RENDEZVOUS_PROTOCOL,
+        (env, peers) => new Rendezvous(env, context.settings.name, peers, {}, trackMissingMembers(context)),
+      ),
   }
 }

@@ -142,6 +142,8 @@ describe('store.backup()', () => {
     const store = await node.store('s')
     await net.until(() => store.size > 0)
     net.pause(source.node)
+    await net.until(() => node.member(source.node.name)?.status === 'failed', 60_000, 100)
+    await net.settle(node.remove(source.node.name))
     await expect(net.settle(store.ready())).rejects.toEqual(withCode('ERR_NOT_CAUGHT_UP'))
     await net.settle(store.ready())
     await expect(net.settle(store.backup('/backup'))).rejects.toEqual(withCode('ERR_NOT_CAUGHT_UP'))

@@ -165,6 +165,14 @@ describe('ReplicatedStore.ready', () => {
     return [source, newcomer]
   }
 
+  /** Like {@link interruptSync}, but an operator then declares the source gone. */
+  async function loseSource(net: VirtualNetwork): Promise<readonly [Replica, Replica]> {
+    const [source, newcomer] = await interruptSync(net)
+    await net.until(() => newcomer.node.member(source.node.name)?.status === 'failed', 60_000, 100)
+    await net.settle(newcomer.node.remove(source.node.name))
+    return [source, newcomer]
+  }
+
   it('waits for a source that was declared failed in the middle of the sync', async () => {
     const net = virtualNetwork()
     const [source, { store }] = await interruptSync(net)
@@ -176,7 +184,7 @@ describe('ReplicatedStore.ready', () => {
 
   it('resolves in every region if all replicas are incomplete', async () => {
     const net = virtualNetwork()
-    const [, first] = await interruptSync(net)
+    const [, first] = await loseSource(net)
     await expect(net.settle(first.store.ready())).rejects.toThrow('lacks records')
     const options = { join: first.node.address, region: 'us' }
     const nodes = await Promise.all([1, 2, 3].map((i) => net.createNode({ ...options, name: `us${i}` })))
@@ -184,9 +192,9 @@ describe('ReplicatedStore.ready', () => {
     expect(nodes.map((node) => node.stores()[0]?.size)).toEqual(nodes.map(() => first.store.size))
   })
 
-  it('rejects once if that source stays away, and all its copies are reported until it returns', async () => {
+  it('rejects once if that source is removed, and all its copies are reported until it returns', async () => {
     const net = virtualNetwork()
-    const [source, first] = await interruptSync(net)
+    const [source, first] = await loseSource(net)
     await expect(net.settle(first.store.ready())).rejects.toMatchObject({ code: 'ERR_NOT_CAUGHT_UP' })
     await net.settle(first.store.ready())
     const second = await join(net, 'second', first)

@@ -41,7 +41,16 @@ export interface StoreServices {
 /** An open store of any value type. */
 export type AnyOpenStore = Pick<
   OpenStore<unknown>,
-  'name' | 'multiplexed' | 'mayWrite' | 'isClosed' | 'released' | 'fail' | 'handOver' | 'release'
+  | 'name'
+  | 'subject'
+  | 'missing'
+  | 'multiplexed'
+  | 'mayWrite'
+  | 'isClosed'
+  | 'released'
+  | 'fail'
+  | 'handOver'
+  | 'release'
 >
 
 /** Connects a store's protocol layer to promises, the codec and the node's lifecycle. The public handles share it. */
@@ -110,6 +119,18 @@ export class OpenStore<T> {
   get mayWrite(): boolean {
     const { partition } = this.#services.detector
     return this.#failure === undefined && this.#handover === undefined && allowsWrites(this.#options.policy, partition)
+  }
+
+  get subject(): string {
+    return `store "${this.name}"`
+  }
+
+  get missing(): readonly string[] {
+    return this.multiplexed.missing
+  }
+
+  get progress(): number {
+    return this.multiplexed.recordsReceived + this.replica.size
   }
 
   /** Runs a read. @throws {HearsayError} `ERR_CLOSED`, or the protocol layer's error. */
@@ -188,7 +209,6 @@ export class OpenStore<T> {
 
   /** Resolves when the store has synced with a peer, or has found that no peer has it open. */
   async catchUp(): Promise<void> {
-    await this.context.node.ready
     if (this.#isClosed) return
     if (this.#failure !== undefined) throw this.#failure
     if (!(await new Promise((resolve) => this.context.run(() => this.multiplexed.catchUp(resolve))))) return

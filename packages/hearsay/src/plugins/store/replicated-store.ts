@@ -1,6 +1,7 @@
 import { checkString, HearsayError } from '../../base/errors.ts'
 import { checkLeaveOptions, DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type LeaveResult } from '../../node/leave.ts'
 import { checkOptionTypes, checkSignalOption } from '../../node/option-types.ts'
+import { awaitReady } from '../shared/ready.ts'
 import type {
   BackupOptions,
   BackupReader,
@@ -223,18 +224,18 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Resolves when this node has joined the cluster and synced with a peer, or has found that no peer has the store
-   * open.
+   * Resolves when this node has joined the cluster and synced with a complete replica, or has heard from every member
+   * that may have one. After a rejection, the replica keeps trying, and `ready()` can be called again.
    *
-   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` if the only complete replica failed during the sync and has not returned
-   *   within 30 seconds; `ERR_FILE` after a storage failure; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @param options - `timeoutMs` defaults to 60,000, which is extended for as long as records keep arriving.
+   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_NOT_CAUGHT_UP` if the only complete replica crashed during the sync and has
+   *   not returned within 30 seconds; `ERR_FILE` after a storage failure; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
-   * await store.ready({ signal: AbortSignal.timeout(10_000) })
+   * await store.ready({ timeoutMs: 10_000 })
    */
-  async ready(options: Pick<WatchOptions, 'signal'> = {}): Promise<void> {
-    const { signal } = checkSignalOption(options)
+  async ready(options: Pick<WatchOptions, 'signal'> & { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     this.#store.assertOpen()
-    await this.#store.pending.run(() => this.#store.catchUp(), signal)
+    await awaitReady(this.#store.context, this.#store, this.#store.pending, options)
   }
 
   /**

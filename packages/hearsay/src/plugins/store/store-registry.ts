@@ -9,6 +9,7 @@ import { RecordSignatures } from '../../protocols/state/store/record-signatures.
 import type { Finding } from '../../transport/ports.ts'
 import { partition } from '../partition/index.ts'
 import { rendezvous } from '../rendezvous/index.ts'
+import { missingFindings } from '../shared/ready.ts'
 import { nameOf } from '../shared/context.ts'
 import { Operation } from '../shared/pending-operations.ts'
 import { runInTurns } from '../shared/turn.ts'
@@ -186,11 +187,13 @@ export class StoreRegistry {
     for (const state of results.flat()) report(state)
   }
 
-  #findingsOf({ name, multiplexed }: AnyOpenStore): Finding[] {
+  #findingsOf(store: AnyOpenStore): Finding[] {
+    const { name, multiplexed } = store
     const { replica, peers, isCatchingUp } = multiplexed
     const findings = peers.live.flatMap(({ id, mismatch }) =>
       mismatch === undefined ? [] : settingsFinding(name, nameOf(this.#context, id), mismatch),
     )
+    findings.push(...missingFindings(store))
     const untrustedAt = this.#untrustedAt.get(name) ?? Number.NEGATIVE_INFINITY
     if (this.#context.host.now() < untrustedAt + UNTRUSTED_FINDING_MS) findings.push(untrustedFinding(name))
     if (!replica.isComplete && !isCatchingUp) findings.push(incompleteFinding(name))

@@ -1,17 +1,10 @@
 import type { UndeliverableEvent } from '../../../core/event.ts'
+import type { MemberView } from '../../../core/ports.ts'
 import { randomFloat } from '../../../base/rng.ts'
 import type { SwimContext } from './context.ts'
 import type { Row } from './members.ts'
 import { type StreamAck, type StreamPing, type Suspect, SWIM_TAGS } from './messages.ts'
 import { STREAM_PING_VERSION } from './versions.ts'
-
-/** A TCP ping that checks whether the suspect's host also refuses this node's connection. */
-interface RefusalCheck {
-  readonly row: Row
-  readonly node: string
-  readonly incarnation: number
-  readonly isFinal: boolean
-}
 
 /** Receives the results of refusal checks. */
 export interface RefusalListener {
@@ -34,7 +27,8 @@ export class RefusalEvidence {
   readonly #context: SwimContext
   readonly #nextSequence: () => number
   readonly #listener: RefusalListener
-  #checks: Map<number, RefusalCheck> | undefined
+  /** What to do if a TCP ping is refused, by its sequence number. */
+  #checks: Map<number, () => void> | undefined
 
   constructor(context: SwimContext, nextSequence: () => number, listener: RefusalListener) {
     this.#context = context
@@ -50,21 +44,27 @@ export class RefusalEvidence {
   }
 
   check(row: Row, isFinal: boolean): void {
-    const { env, table, node } = this.#context
+    const { table } = this.#context
+    const member = table.view(row)
+    if (table.maxVersion(row) >= STREAM_PING_VERSION) this.ping(member, () => this.#onRefused(row, member, isFinal))
+  }
+
+  /** Sends a TCP ping, unless `maxChecks` are in progress. */
+  ping({ node, peer }: Pick<MemberView, 'node' | 'peer'>, onRefused: () => void, maxChecks: number = MAX_CHECKS): void {
+    const { env, node: sourceNode } = this.#context
     this.#checks ??= new Map()
-    if (table.maxVersion(row) < STREAM_PING_VERSION || this.#checks.size >= MAX_CHECKS) return
+    if (this.#checks.size >= maxChecks) return
     const sequence = this.#nextSequence()
-    const name = table.node(row)
-    this.#checks.set(sequence, { row, node: name, incarnation: table.incarnation(row), isFinal })
+    this.#checks.set(sequence, onRefused)
     const ping: StreamPing = {
       tag: SWIM_TAGS.streamPing,
       expectsReply: true,
       sequence,
-      node: name,
+      node,
       source: env.self,
-      sourceNode: node,
+      sourceNode,
     }
-    env.send(table.peer(row), ping, 'stream')
+    env.send(peer, ping, 'stream')
   }
 
   /** The suspect is running, so the suspicion follows its normal timeout. */
@@ -77,10 +77,10 @@ export class RefusalEvidence {
     const check = tag === SWIM_TAGS.streamPing ? this.#checks?.get(sequence) : undefined
     if (check === undefined) return
     this.#checks?.delete(sequence)
-    if (refused) this.#onRefused(check)
+    if (refused) check()
   }
 
-  #onRefused({ row, node, incarnation, isFinal }: RefusalCheck): void {
+  #onRefused(row: Row, { node, incarnation }: MemberView, isFinal: boolean): void {
     const { table, node: self } = this.#context
     const isSameInstance = table.find(node) === row && table.incarnation(row) === incarnation
     if (!isSameInstance || table.suspicion(row) === undefined) return // the suspect has refuted or restarted

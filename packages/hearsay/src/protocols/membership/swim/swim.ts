@@ -268,6 +268,11 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from })
   }
 
+  /** Calls back if a member's address refuses a connection, which shows that its process has exited. */
+  checkExit(member: Pick<MemberView, 'node' | 'peer'>, onRefused: () => void): void {
+    this.#evidence.ping(member, onRefused, 32) // leaves room for the checks of suspects
+  }
+
   reportActive(peer: PeerId): void {
     const row = this.#context.table.findPeer(peer)
     if (row !== NO_ROW) this.#notifier.onActive(row)

@@ -5,6 +5,8 @@ import type { Message } from '../../../core/message.ts'
 export const RENDEZVOUS_TAGS = {
   lookup: 0,
   peers: 1,
+  query: 2,
+  answer: 3,
 } as const
 
 /** Asks a tracker for the peers that have an interest. */
@@ -22,5 +24,27 @@ export interface RendezvousPeers extends Message {
   readonly peers: readonly PeerId[]
 }
 
+/** The maximum number of names in a {@link RendezvousAnswer}. */
+export const MAX_NAMES = 8
+
+/** Asks any member about an interest, on behalf of a search. */
+export interface RendezvousQuery extends Message {
+  readonly tag: typeof RENDEZVOUS_TAGS.query
+  readonly interest: Uint8Array
+  readonly search: number
+  readonly round: number
+  /** Whether the query is a datagram. Its answer is then one too, unless it has names. */
+  readonly isDatagram: boolean
+}
+
+/** The response to a {@link RendezvousQuery}. */
+export interface RendezvousAnswer extends Message, Pick<RendezvousQuery, 'interest' | 'search' | 'round'> {
+  readonly tag: typeof RENDEZVOUS_TAGS.answer
+  readonly isInterested: boolean
+  readonly hasState: boolean
+  /** Other members that may have the interest, the missing ones first. */
+  readonly names: readonly string[]
+}
+
 /** Any rendezvous message. */
-export type RendezvousMessage = RendezvousLookup | RendezvousPeers
+export type RendezvousMessage = RendezvousLookup | RendezvousPeers | RendezvousQuery | RendezvousAnswer

@@ -29,6 +29,11 @@ export class PeerLists {
     if (list?.size === 0) this.#lists.delete(key)
   }
 
+  /** Returns whether a peer is registered for any interest. */
+  includes(peer: PeerId): boolean {
+    return [...this.#lists.values()].some((list) => list.has(peer))
+  }
+
   /** Returns the peers whose registration has not expired. */
   peersFor(interest: Uint8Array, now: number): PeerId[] {
     const list = this.#lists.get(toHex(interest))

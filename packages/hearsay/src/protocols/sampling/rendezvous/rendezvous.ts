@@ -1,19 +1,43 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import { toHex } from '../../../base/hex.ts'
 import { sampleItems } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
-import type { PeerDiscovery, MembershipEvent, Peers, PeersFoundEvent } from '../../../core/ports.ts'
+import type {
+  PeerDiscovery,
+  MembershipEvent,
+  MemberView,
+  Peers,
+  PeerSearch,
+  PeersFoundEvent,
+} from '../../../core/ports.ts'
 import { PeerLists } from './peer-lists.ts'
+import { MemberSweep, type SearchHost } from './peer-search.ts'
 import { TrackerSet } from './tracker-set.ts'
-import { RENDEZVOUS_TAGS, type RendezvousLookup, type RendezvousMessage, type RendezvousPeers } from './messages.ts'
+import { lostTrackers, type MissingMembers } from './witness.ts'
+import {
+  MAX_NAMES,
+  RENDEZVOUS_TAGS,
+  type RendezvousAnswer,
+  type RendezvousQuery,
+  type RendezvousLookup,
+  type RendezvousMessage,
+  type RendezvousPeers,
+} from './messages.ts'
 import { type RendezvousOptions, rendezvousOptions } from './options.ts'
 
 /** One of this node's interests and the trackers that it is registered with. */
 interface Registration {
   readonly interest: Uint8Array
   trackers: TrackerSet
+  readonly hasState: () => boolean
+  /** The searches that have recently sent queries, by id. */
+  readonly searches: BoundedMap<number, MemberSweep>
 }
+
+/** The number of searches for one interest that can run at once: a catch-up, a handover, and two others. */
+const MAX_SEARCHES = 4
 
 /**
  * Peer discovery for interests that only a few members share. Each interest is hashed to a few tracker members, which
@@ -31,13 +55,26 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   /** Ordered by renewal: the first entry is renewed next. */
   readonly #registrations = new Map<string, Registration>()
   readonly #lists: PeerLists
+  readonly #missing: MissingMembers | undefined
+  /** When each live member joined, this node included. */
+  readonly #joinedAt = new Map<PeerId, number>()
+  #revision = 0
+  #lastSearch = 0
   #isRenewing = false
 
   /**
    * @param name - This node's member name.
+   * @param missing - Default: a member that has failed is gone.
    * @throws OptionError
    */
-  constructor(env: Env<RendezvousMessage>, name: string, peers: Peers, options: Partial<RendezvousOptions> = {}) {
+  constructor(
+    env: Env<RendezvousMessage>,
+    name: string,
+    peers: Peers,
+    options: Partial<RendezvousOptions> = {},
+    missing?: MissingMembers,
+  ) {
+    this.#missing = missing
     this.#env = env
     this.#name = name
     this.#peers = peers
@@ -49,10 +86,15 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
     return this.#peers.includes(peer)
   }
 
-  register(interest: Uint8Array): void {
+  register(interest: Uint8Array, hasState: () => boolean = () => true): void {
     const key = toHex(interest)
     if (this.#registrations.has(key)) return
-    const registration = { interest, trackers: this.#selectTrackers(interest) }
+    const registration = {
+      interest,
+      trackers: this.#selectTrackers(interest),
+      hasState,
+      searches: new BoundedMap<number, MemberSweep>(MAX_SEARCHES),
+    }
     this.#registrations.set(key, registration)
     this.#renewLater()
     this.#sendLookup(registration.trackers.peers, interest, true)
@@ -71,11 +113,42 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
     )
   }
 
-  start(): void {}
+  search(interest: Uint8Array, maxAsked: number = Number.POSITIVE_INFINITY): PeerSearch {
+    const env = this.#env
+    const search = ++this.#lastSearch
+    const host: SearchHost = {
+      ...{
+        self: env.self,
+        name: this.#name,
+        members: this.#peers,
+        now: () => env.now(),
+        revision: () => this.#revision,
+      },
+      ask: (member, round, channel) => {
+        const query = { tag: RENDEZVOUS_TAGS.query, interest, search, round, isDatagram: channel === 'datagram' }
+        const searches = this.#registrations.get(toHex(interest))?.searches
+        searches?.delete(search)
+        searches?.set(search, sweep)
+        if (member === env.self) sweep.onAnswer(member, this.#answer(query))
+        else env.send(member, query, channel)
+      },
+    }
+    const sweep = new MemberSweep(host, maxAsked)
+    return sweep
+  }
+
+  start(): void {
+    this.#joinedAt.set(this.#env.self, this.#env.now())
+  }
 
   onMessage(from: PeerId, message: RendezvousMessage): void {
     if (!this.includes(from)) return
     if (message.tag === RENDEZVOUS_TAGS.peers) return this.#onPeersFound(message)
+    if (message.tag === RENDEZVOUS_TAGS.answer) return this.#onAnswer(from, message)
+    if (message.tag === RENDEZVOUS_TAGS.query) {
+      const answer = this.#answer(message)
+      return this.#env.send(from, answer, message.isDatagram && answer.names.length === 0 ? 'datagram' : 'connection')
+    }
     const { interest } = message
     const result: RendezvousPeers = { tag: RENDEZVOUS_TAGS.peers, interest, peers: this.#receive(from, message) }
     this.#env.send(from, result, 'connection')
@@ -97,18 +170,23 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   onEvent(event: LayerEvent): void {
     const memberEvent = event as MembershipEvent
     if (memberEvent.type === 'member-joined') this.#onJoined(memberEvent.member.node, memberEvent.member.peer)
-    else if (memberEvent.type === 'member-gone') this.#onGone(memberEvent.member.peer)
+    else if (memberEvent.type === 'member-gone') this.#onGone(memberEvent.member)
   }
 
   /** A new member may become a tracker. */
   #onJoined(name: string, peer: PeerId): void {
+    this.#revision++
     if (!this.includes(peer)) return
+    this.#joinedAt.set(peer, this.#env.now())
     for (const { interest, trackers } of this.#registrations.values()) {
       if (trackers.offer(name, peer)) this.#sendLookup([peer], interest, true)
     }
   }
 
-  #onGone(peer: PeerId): void {
+  #onGone({ node, peer, state }: MemberView): void {
+    this.#revision++
+    this.#joinedAt.delete(peer)
+    if (state === 'dead' && this.#lists.includes(peer)) this.#missing?.check(node) // its host may soon be gone too
     for (const registration of this.#registrations.values()) {
       if (!registration.trackers.peers.includes(peer)) continue
       registration.trackers = this.#selectTrackers(registration.interest)
@@ -140,6 +218,30 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
       .peersFor(interest, now)
       .filter((peer) => peer !== from && (peer === this.#env.self || this.includes(peer)))
     return sampleItems(others, this.#options.maxReturned, () => this.#env.random())
+  }
+
+  /** A missing member cannot renew its registration, so it counts if it was registered when it went missing. */
+  #answer({ interest, search, round }: RendezvousQuery): RendezvousAnswer {
+    const registration = this.#registrations.get(toHex(interest))
+    const all = this.#missing?.list() ?? []
+    const nameOf = (peer: PeerId): string => this.#peers.nameOf(peer) ?? this.#name
+    const liveBefore = (time: number) =>
+      [...this.#joinedAt].flatMap(([peer, at]) => (at < time ? { name: nameOf(peer), peer } : []))
+    const missing = [
+      ...all.filter(({ peer, since }) => this.#lists.peersFor(interest, since).includes(peer)),
+      ...lostTrackers(interest, this.#options.trackers, all, liveBefore),
+    ].map(({ name }) => name)
+    for (const name of missing.slice(0, MAX_NAMES)) this.#missing?.check(name)
+    const live = this.#lists.peersFor(interest, this.#env.now()).flatMap((peer) => this.#peers.nameOf(peer) ?? [])
+    const names = [...new Set([...missing, ...live])].slice(0, MAX_NAMES)
+    const [isInterested, hasState] = [registration !== undefined, registration?.hasState() ?? false]
+    return { tag: RENDEZVOUS_TAGS.answer, interest, search, round, isInterested, hasState, names }
+  }
+
+  #onAnswer(from: PeerId, answer: RendezvousAnswer): void {
+    const { interest, search, isInterested } = answer
+    if (this.#registrations.get(toHex(interest))?.searches.get(search)?.onAnswer(from, answer) === true)
+      this.#onPeersFound({ interest, peers: isInterested ? [from] : [] })
   }
 
   /** Keeps only current members, so that a forged response cannot direct this node to arbitrary addresses. */

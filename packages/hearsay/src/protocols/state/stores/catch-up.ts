@@ -1,4 +1,5 @@
 import type { PeerId } from '../../../core/env.ts'
+import type { PeerSearch } from '../../../core/ports.ts'
 import type { StoreReplica } from '../store/store-replica.ts'
 import { hasStatus, type StorePeer, type StorePeers } from './store-peers.ts'
 
@@ -6,12 +7,16 @@ import { hasStatus, type StorePeer, type StorePeers } from './store-peers.ts'
 export interface SyncHost {
   readonly replica: StoreReplica
   readonly peers: StorePeers
-  /** Whether the search for peers is over, so that no further replica is expected to appear. */
-  isSearchOver(): boolean
+  /** The unreachable members that the first sync waits for. */
+  readonly missing: readonly string[]
+  /** Continues the search for peers. Returns it if no further replica is expected among the live members. */
+  finishSearch(): PeerSearch | undefined
 }
 
 /** How many ticks a replica waits for the return of a peer that failed in the middle of a sync: 30 seconds. */
 const MAX_WAITING_TICKS = 120
+/** While members are missing, the replica syncs with the reachable peers at this interval: 10 seconds. */
+const RESYNC_TICKS = 40
 
 /**
  * Syncs a replica with its peers, in both directions. One peer that has caught up is enough. A peer that is itself
@@ -37,7 +42,7 @@ export class CatchUp {
 
   /** Retries after a failure. Call it regularly. */
   onTick(): void {
-    this.#ticks++
+    if (++this.#ticks % RESYNC_TICKS === 0 && this.#host.missing.length > 0) this.#synced.clear()
     if (this.#state === 'failed') this.#state = 'idle'
     this.advance()
   }
@@ -55,10 +60,15 @@ export class CatchUp {
       if (!waitsForNeighbor) this.#sync(this.#pick(sources), true)
       return
     }
-    if (!this.#host.isSearchOver()) return
+    const search = this.#host.finishSearch()
+    if (search === undefined) return
+    if (remaining.length > 0) return this.#sync(this.#pick(remaining), false)
+    // there may be more holders than the replica keeps peers
+    const holder = search.holders.find((id) => !this.#synced.has(id) && !this.#failed.has(id) && !peers.get(id))
+    if (holder !== undefined && peers.add(holder, true) !== undefined) return this.#sync(holder, false)
+    if (this.#host.missing.length > 0) return
     const wasInterrupted = !replica.isComplete && this.#failed.size > 0
-    if (remaining.length > 0) this.#sync(this.#pick(remaining), false)
-    else if (!wasInterrupted || this.#ticks >= MAX_WAITING_TICKS) this.#finish(wasInterrupted)
+    if (!wasInterrupted || this.#ticks >= MAX_WAITING_TICKS) this.#finish(wasInterrupted)
   }
 
   /** Returns the nearest peer that has not failed, or else the one whose failure is oldest. */

@@ -48,7 +48,7 @@ export class Handover {
     const candidates = staying.filter(({ id }) => !this.#asked.has(id) && !this.#failed.has(id))
     const [peer] = candidates.sort((a, b) => this.#costOf(a) - this.#costOf(b))
     if (peer !== undefined && replica.isLoaded) this.#ask(peer.id)
-    else if (staying.length === 0 && this.#asked.size === 0 && this.#host.isSearchOver())
+    else if (staying.length === 0 && this.#asked.size === 0 && this.#host.finishSearch() !== undefined)
       this.#finish(this.#isInMemory ? 'in-memory' : 'no-peer')
   }
 

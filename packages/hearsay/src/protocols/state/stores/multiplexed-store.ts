@@ -4,14 +4,13 @@ import { SipHash } from '../../../base/siphash.ts'
 import { hashText } from '../../../base/text-hash.ts'
 import { encodeUtf8 } from '../../../base/utf8.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { PeerDiscovery } from '../../../core/ports.ts'
+import type { PeerDiscovery, PeerSearch } from '../../../core/ports.ts'
 import type { StoreOptions } from '../store/options.ts'
 import { StoreReplica, type StoreReplicaSetup } from '../store/store-replica.ts'
 import { CatchUp } from './catch-up.ts'
 import type { StoreSettingsEvent } from './events.ts'
 import { Handover, type HandoverResult } from './handover.ts'
 import { type Addressed, MAX_LISTED_PEERS, REPLICA_STATUS, type StoreHello, STORES_TAGS } from './messages.ts'
-import { PeerSearch } from './peer-search.ts'
 import { recordsIn, StoreEnv } from './store-env.ts'
 import { hasStatus, type StoreMembers, type StorePeer, StorePeers } from './store-peers.ts'
 
@@ -107,14 +106,22 @@ export class MultiplexedStore {
     return (this.#status & REPLICA_STATUS.failed) !== 0
   }
 
-  /** Whether the search for peers is over, so that no further replica is expected to appear. */
-  isSearchOver(): boolean {
-    return this.#search?.isOver === true
+  /** The unreachable members that the first sync waits for. A replica that has synced before is complete without them. */
+  get missing(): readonly string[] {
+    return this.isCatchingUp ? (this.#search?.missing ?? []) : []
+  }
+
+  /** Continues the search for peers. Returns it if no further replica is expected among the live members. */
+  finishSearch(): PeerSearch | undefined {
+    this.#search?.poll()
+    return this.#search?.isOver === true ? this.#search : undefined
   }
 
   start(): void {
-    this.replica.start()
-    this.#ports.rendezvous.register(this.interest)
+    const { replica } = this
+    replica.start()
+    const hasState = (): boolean => !this.isCatchingUp || !replica.isLoaded || replica.size + replica.tombstones > 0
+    this.#ports.rendezvous.register(this.interest, hasState)
     this.catchUp(() => this.#setStatus(this.#status & ~REPLICA_STATUS.catchingUp))
   }
 
@@ -155,9 +162,9 @@ export class MultiplexedStore {
 
   /** Starts a new search for peers. Must be called when the node has joined its cluster. */
   findPeers(): void {
-    const { members, hasJoined } = this.#ports
-    if (hasJoined()) this.#search = new PeerSearch(this.#env, members, (member) => this.#sendHello(member, true, []))
-    this.#ports.rendezvous.lookup(this.interest)
+    const { rendezvous, hasJoined } = this.#ports
+    if (hasJoined()) this.#search = rendezvous.search(this.interest)
+    rendezvous.lookup(this.interest)
     this.#advance()
   }
 
@@ -202,7 +209,6 @@ export class MultiplexedStore {
   }
 
   onClosed(id: PeerId): void {
-    this.#search?.onResponse(id)
     this.peers.remove(id)
     this.replica.onPeerLost(id)
     this.#advance()
@@ -218,7 +224,7 @@ export class MultiplexedStore {
     if (!this.peers.isNearby(peer)) this.crossRegionRecords += recordsIn(message)
     if (message.tag === STORES_TAGS.hello) this.#onHello(peer, message)
     else this.replica.onMessage(from, message)
-    if (this.#search?.onResponse(from) === true || hasChanged) this.#advance()
+    if (hasChanged) this.#advance()
   }
 
   onTimer(kind: number, key: number): void {
@@ -226,7 +232,6 @@ export class MultiplexedStore {
     this.#isTicking = false
     for (const peer of this.peers.live)
       if (peer.status === undefined && this.#env.now() - peer.greetedAt >= HELLO_RETRY_MS) this.#greet(peer)
-    if (this.#catchUp !== undefined || this.#handover !== undefined) this.#search?.onTick()
     this.#catchUp?.task.onTick()
     this.#handover?.onTick()
     this.#tickLater()

@@ -1,5 +1,5 @@
 import type { ValueProblem } from './events.ts'
-import type { PeerSearch } from './peer-search.ts'
+import type { ReplicaSurvey } from './replica-survey.ts'
 import { leastTried, type ValuePeer } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
 
@@ -10,13 +10,13 @@ import type { ValueSync } from './value-sync.ts'
  */
 export class CatchUp {
   readonly #value: ValueSync
-  readonly #newSearch: () => PeerSearch
+  readonly #newSearch: () => ReplicaSurvey
   readonly #since: number
-  #search: PeerSearch
+  #search: ReplicaSurvey
   #departures: number
   #hasSynced = false
 
-  constructor(value: ValueSync, newSearch: () => PeerSearch) {
+  constructor(value: ValueSync, newSearch: () => ReplicaSurvey) {
     this.#value = value
     this.#newSearch = newSearch
     this.#search = newSearch()
@@ -24,10 +24,16 @@ export class CatchUp {
     this.#departures = value.peers.departures
   }
 
+  /** The members that the first sync waits for. A replica that has synced before is complete without them. */
+  get missing(): readonly string[] {
+    return this.#value.isSynced || this.#hasSynced ? [] : this.#search.search.missing
+  }
+
   /** The reason why the replica cannot catch up, if the only states that it lacks cannot be merged or have gone. */
   get problem(): ValueProblem | 'source-lost' | undefined {
     const remaining = this.#remaining
-    const isStuck = this.#search.isComplete && remaining.every(({ problem }) => problem !== undefined)
+    const isStuck =
+      this.#search.isComplete && this.missing.length === 0 && remaining.every(({ problem }) => problem !== undefined)
     if (!isStuck || remaining.length > 0) return isStuck ? remaining[0]?.problem : undefined
     return !this.#hasSynced && this.#value.lacksSyncedState && this.#syncedPeers.length === 0
       ? 'source-lost'
@@ -66,7 +72,7 @@ export class CatchUp {
     if (!this.#search.isComplete) return false
     for (const peer of this.#remaining) value.pull(peer)
     if (value.lacksSyncedState) for (const peer of this.#syncedPeers) value.pull(peer)
-    return this.#remaining.length === 0 && !value.lacksSyncedState
+    return this.#remaining.length === 0 && !value.lacksSyncedState && this.missing.length === 0
   }
 
   get #syncedPeers(): ValuePeer[] {

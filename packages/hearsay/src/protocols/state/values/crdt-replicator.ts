@@ -86,7 +86,7 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
     else previous?.abort()
     const value = new OpenValue(this.#host, ++this.#lastId, name, type, durable)
     this.#open.set(name, value)
-    this.#host.ports.rendezvous.register(value.sync.interest)
+    this.#host.ports.rendezvous.register(value.sync.interest, () => value.hasState)
     if (isSuccessor) value.succeed(previous)
     value.catchUp()
     return value.replica
@@ -95,6 +95,11 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   /** Returns whether a value is open and has finished its first sync. */
   isSynced(name: string): boolean {
     return this.#open.get(name)?.sync.isSynced ?? false
+  }
+
+  /** Returns the unreachable members that the first sync of a value waits for. */
+  missing(name: string): readonly string[] {
+    return this.#open.get(name)?.missing ?? []
   }
 
   /** Syncs an open value again. Emits `value-ready` when done, or `value-unavailable`. */

@@ -39,8 +39,8 @@ interface ValueReadyEvent extends LayerEvent {
 interface ValueUnavailableEvent extends LayerEvent {
   readonly type: 'value-unavailable'
   readonly name: string
-  /** `'source-lost'` if the peers that had the state have gone without sending it, or undefined after a timeout. */
-  readonly problem: ValueProblem | 'source-lost' | undefined
+  /** `'source-lost'` if the peers that had the state have gone without sending it. */
+  readonly problem: ValueProblem | 'source-lost'
 }
 
 /** Emitted when a peer's state cannot be merged, so the two replicas stay apart. */

@@ -1,5 +1,5 @@
 import type { HandoverFailure } from './events.ts'
-import type { PeerSearch } from './peer-search.ts'
+import type { ReplicaSurvey } from './replica-survey.ts'
 import { leastTried, type ValuePeer } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
 import { WriterIdRelease } from './writer-id-release.ts'
@@ -12,7 +12,7 @@ import { WriterIdRelease } from './writer-id-release.ts'
  */
 export class Handover {
   readonly #value: ValueSync
-  readonly #search: PeerSearch
+  readonly #search: ReplicaSurvey
   readonly #release: WriterIdRelease
   readonly #unconfirmed: () => string | undefined
   /** The sequence number of the last local change. Later remote changes are the responsibility of their senders. */
@@ -20,7 +20,7 @@ export class Handover {
   #announced: string | undefined
 
   /** @param unconfirmed - Describes what the type's own protocol has not handed over yet. */
-  constructor(value: ValueSync, search: PeerSearch, unconfirmed: () => string | undefined) {
+  constructor(value: ValueSync, search: ReplicaSurvey, unconfirmed: () => string | undefined) {
     this.#unconfirmed = unconfirmed
     this.#value = value
     this.#search = search

@@ -11,7 +11,7 @@ import { DeltaBuffer } from './delta-buffer.ts'
 import type { CrdtReplicatorEvent, HandoverFailure } from './events.ts'
 import { Handover } from './handover.ts'
 import type { CrdtReplicatorMessage } from './messages.ts'
-import { PeerSearch } from './peer-search.ts'
+import { ReplicaSurvey } from './replica-survey.ts'
 import { PieceSet } from './piece-set.ts'
 import type { CrdtReplicatorPorts, ValueJournal } from './ports.ts'
 import { Predecessor } from './predecessor.ts'
@@ -25,8 +25,8 @@ export const VALUE_TIMERS = { flush: 0, antiEntropy: 1, step: 2 } as const
 
 /** How often an unfinished catch-up, handover or verification checks for overdue responses. */
 const STEP_INTERVAL_MS = 250
-/** How long a catch-up may take before it is reported: enough for the largest state at 5 Mbit/s. */
-const CATCH_UP_TIMEOUT_MS = 60_000
+/** The number of members that a verification asks, in addition to the peers that it knows and the trackers list. */
+const VERIFICATION_SAMPLE = 32
 /** How long a type's own handover waits to hear of a member that has just joined: ten rounds of gossip. */
 const NEW_MEMBER_TIMEOUT_MS = 2000
 
@@ -70,8 +70,8 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   /** Defined while the replica has a draft. */
   #idSearch: WriterIdSearch | undefined
   #catchUp: CatchUp | undefined
-  /** When the catch-up began, or undefined once its outcome has been reported. */
-  #catchUpStartedAt: number | undefined
+  /** Whether the outcome of the catch-up has yet to be reported. */
+  #isAwaited = false
   #handover: Handover | undefined
   #waitsForSuccessor = false
   /** When the handover last had a chance to find a successor, or undefined if this node has had no members. */
@@ -120,6 +120,16 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     return deltas
   }
 
+  /** Whether a newcomer has a reason to sync with this replica. */
+  get hasState(): boolean {
+    return this.sync.isSynced || !this.replica.isEmpty || this.replica.writerIds.hasDraft
+  }
+
+  /** See `CatchUp.missing`. */
+  get missing(): readonly string[] {
+    return this.#catchUp?.missing ?? []
+  }
+
   /** This replica, and the earlier ones of this node that are still handing over. */
   get replicas(): UntypedReplica[] {
     return [...this.#predecessors.map(({ replica }) => replica), this.sync.replica]
@@ -138,16 +148,17 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   }
 
   catchUp(): void {
-    if (this.sync.isClosing || this.#catchUpStartedAt !== undefined) return
+    if (this.sync.isClosing || this.#isAwaited) return
     this.sync.peers.resetRetries()
     this.#catchUp = new CatchUp(this.sync, () => this.#newSearch())
-    this.#catchUpStartedAt = this.#host.env.now()
+    this.#isAwaited = true
     this.step()
   }
 
   verify(): void {
     if (this.sync.isClosing) return
-    this.verification = new Verification(this.sync, this.#newSearch())
+    this.verification = new Verification(this.sync, this.#newSearch(VERIFICATION_SAMPLE))
+    this.#host.ports.rendezvous.lookup(this.sync.interest)
     this.step()
   }
 
@@ -184,7 +195,8 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     }
     if (this.#stepTimer === undefined) this.sync.peers.trim()
     const peer = this.#schedule.nextRound() ?? this.#host.ports.members.sample(1)[0]
-    const isCatchingUp = this.#catchUp !== undefined && this.#catchUp.problem !== 'source-lost'
+    const isCatchingUp =
+      this.#catchUp !== undefined && this.#catchUp.problem !== 'source-lost' && this.missing.length === 0
     if (peer !== undefined && !isCatchingUp) this.sync.compare(peer)
     this.#scheduleAntiEntropy()
   }
@@ -259,25 +271,23 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   }
 
   #stepCatchUp(catchUp: CatchUp, isPeriodic: boolean): void {
-    const { env, ports } = this.#host
+    const { env } = this.#host
     const { name } = this.sync
-    if (!(ports.hasJoined?.() ?? true)) this.#catchUpStartedAt = env.now()
     if (catchUp.step(isPeriodic)) {
       this.#catchUp = undefined
-      this.#catchUpStartedAt = undefined
+      this.#isAwaited = false
       this.sync.isSynced = true
       if (!this.sync.isClosing) this.#reportGoneNodes()
       return env.emit({ type: 'value-ready', name })
     }
     const { problem } = catchUp
-    if (this.#catchUpStartedAt === undefined) return
-    if (problem === undefined && env.now() - this.#catchUpStartedAt < CATCH_UP_TIMEOUT_MS) return
-    this.#catchUpStartedAt = undefined
+    if (!this.#isAwaited || problem === undefined) return
+    this.#isAwaited = false
     env.emit({ type: 'value-unavailable', name, problem })
   }
 
-  #newSearch(): PeerSearch {
-    return new PeerSearch(this.sync, this.#host.ports, () => this.#host.env.now())
+  #newSearch(maxAsked?: number): ReplicaSurvey {
+    return new ReplicaSurvey(this.sync, this.#host.ports, () => this.#host.env.now(), maxAsked)
   }
 
   #newIdSearch(previous?: WriterIdSearch): WriterIdSearch {

@@ -5,7 +5,7 @@ import type { ValueDigest, ValueHeader } from './messages.ts'
 import type { CrdtReplicatorPorts } from './ports.ts'
 
 /** Peers kept for an idle value, which is more than its node contacts in half an hour. */
-export const MAX_PEERS = 32
+const MAX_PEERS = 32
 /** Peers tracked between two trims. A search would not finish if new peers kept evicting those that have responded. */
 const MAX_ACTIVE_PEERS = 1024
 
@@ -50,12 +50,10 @@ export class ValuePeer {
   }
 }
 
-/** The peers that have one value open, and the members that are known not to. */
+/** The peers that have one value open. */
 export class ValuePeers {
   readonly #ports: CrdtReplicatorPorts
   readonly #peers = new BoundedMap<PeerId, ValuePeer>(MAX_ACTIVE_PEERS)
-  /** The latest request that each member without the value has responded to. */
-  readonly #notOpen = new BoundedMap<PeerId, number>(2 * MAX_PEERS)
   #departures = 0
 
   constructor(ports: CrdtReplicatorPorts) {
@@ -68,18 +66,13 @@ export class ValuePeers {
     return live.sort((a, b) => Number(this.isNearby(b)) - Number(this.isNearby(a)))
   }
 
-  /** Counts the times that a member has left or a peer has closed the value. Its state may have moved to any other. */
+  /** Counts the times that a peer has gone or has closed the value. Its state may have moved to any other. */
   get departures(): number {
     return this.#departures
   }
 
   isNearby({ id }: ValuePeer): boolean {
     return this.#ports.isNearby?.(id) ?? true
-  }
-
-  /** Returns whether a member has responded to a request after `since`, with or without the value. */
-  hasResponded(id: PeerId, since: number): boolean {
-    return Math.max(this.#peers.get(id)?.responded ?? 0, this.#notOpen.get(id) ?? 0) > since
   }
 
   /** Adds a peer that a tracker has listed. */
@@ -99,14 +92,12 @@ export class ValuePeers {
     peer.isSynced ||= isSynced
     peer.canTakeOver &&= canTakeOver
     this.#peers.set(id, peer)
-    this.#notOpen.delete(id)
     return peer
   }
 
-  onNotOpen(id: PeerId, request: number): void {
+  onNotOpen(id: PeerId): void {
     if (this.#peers.get(id)?.replica) this.#departures++
     this.#peers.delete(id)
-    this.#notOpen.set(id, Math.max(request, this.#notOpen.get(id) ?? 0))
   }
 
   /** Call when messages to or from a peer may have been lost. */
@@ -133,8 +124,9 @@ export class ValuePeers {
 
   /** Keeps a peer's address, so that the replicas find each other as soon as a partition ends. */
   onMemberGone(id: PeerId): void {
-    if (this.#peers.has(id)) this.#peers.set(id, new ValuePeer(id))
-    if (!this.#notOpen.delete(id)) this.#departures++
+    if (!this.#peers.has(id)) return
+    this.#peers.set(id, new ValuePeer(id))
+    this.#departures++
   }
 }
 

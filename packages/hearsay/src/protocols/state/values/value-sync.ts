@@ -156,7 +156,7 @@ export class ValueSync {
   }
 
   onMessage(from: PeerId, message: CrdtReplicatorMessage): void {
-    if (message.tag === VALUES_TAGS.notOpen) return this.peers.onNotOpen(from, this.#own(message.request))
+    if (message.tag === VALUES_TAGS.notOpen) return this.peers.onNotOpen(from)
     const peer = this.peers.update(from, message)
     if (message.kind !== this.replica.kind) return this.#onOtherKind(peer, message)
     this.#hasSeenSyncedPeer ||= message.isSynced

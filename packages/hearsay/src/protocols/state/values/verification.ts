@@ -1,4 +1,4 @@
-import type { PeerSearch } from './peer-search.ts'
+import type { ReplicaSurvey } from './replica-survey.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
@@ -12,10 +12,10 @@ export class Verification {
   /** The number of peers that have yet to confirm. */
   unverified = 1
   readonly #value: ValueSync
-  readonly #search: PeerSearch
+  readonly #search: ReplicaSurvey
   #repairedAt: number | undefined
 
-  constructor(value: ValueSync, search: PeerSearch) {
+  constructor(value: ValueSync, search: ReplicaSurvey) {
     this.#value = value
     this.#search = search
   }

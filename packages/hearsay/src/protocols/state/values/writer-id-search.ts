@@ -1,4 +1,4 @@
-import type { PeerSearch } from './peer-search.ts'
+import type { ReplicaSurvey } from './replica-survey.ts'
 import type { CrdtReplicatorPorts } from './ports.ts'
 import type { ValueSync } from './value-sync.ts'
 
@@ -14,15 +14,15 @@ const PEER_TIMEOUT_MS = 1000
 export class WriterIdSearch {
   readonly #value: ValueSync
   readonly #ports: CrdtReplicatorPorts
-  readonly #newSearch: () => PeerSearch
+  readonly #newSearch: () => ReplicaSurvey
   /** The replicas that have been asked. */
   readonly #asked = new Map<string, { readonly sequence: number; readonly at: number }>()
-  #search: { readonly peers: PeerSearch; readonly at: number } | undefined
+  #search: { readonly peers: ReplicaSurvey; readonly at: number } | undefined
   #startedAt: number | undefined
   #hasTimedOut = false
 
   /** @param previous - The search of a replica whose draft this one has inherited. Its deadline still applies. */
-  constructor(value: ValueSync, ports: CrdtReplicatorPorts, newSearch: () => PeerSearch, previous?: WriterIdSearch) {
+  constructor(value: ValueSync, ports: CrdtReplicatorPorts, newSearch: () => ReplicaSurvey, previous?: WriterIdSearch) {
     this.#value = value
     this.#ports = ports
     this.#newSearch = newSearch

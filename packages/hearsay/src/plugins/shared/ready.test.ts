@@ -1,0 +1,140 @@
+import { describe, expect, it } from 'vitest'
+import { GCounter, type HearsayNode } from '../../index.ts'
+import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
+import { mailbox } from '../index.ts'
+
+interface Handle {
+  ready(options?: { readonly timeoutMs?: number }): Promise<void>
+  write(): unknown
+  count(): number
+}
+
+function start(net: VirtualNetwork, name: string, join: string[] = []) {
+  return net.createNode({ name, join, plugins: [mailbox()] }).then((node) => node.on('warning', () => {}))
+}
+
+type Node = Awaited<ReturnType<typeof start>>
+
+const REPLICATED: Record<string, (node: Node, name: string) => Promise<Handle>> = {
+  async store(node, name) {
+    const store = await node.store(name)
+    return { ready: (options) => store.ready(options), write: () => store.set('k', 'v'), count: () => store.size }
+  },
+  async counter(node, name) {
+    const counter = node.crdt(name, GCounter)
+    return {
+      ready: (options) => counter.ready(options),
+      write: () => counter.value.add(),
+      count: () => counter.value.value,
+    }
+  },
+  async mailbox(node, name) {
+    const mail = await node.mailbox(name, { replicas: 1 })
+    const count = (): number => Number(mail.status('bob', 'm') === 'pending')
+    return { ready: (options) => mail.ready(options), write: () => mail.send('bob', 'hi', { id: 'm' }), count }
+  },
+}
+
+async function startCluster(size: number): Promise<{ net: VirtualNetwork; nodes: Node[] }> {
+  const net = virtualNetwork({ seed: 1 })
+  const nodes: Node[] = []
+  for (let i = 0; i < size; i++) nodes.push(await start(net, `n${i}`, i === 0 ? [] : ['n0']))
+  await net.until(() => nodes.every((node) => node.stats().liveMembers === size), 60_000, 500)
+  return { net, nodes }
+}
+
+const codesOf = (node: HearsayNode): string[] => node.findings().map(({ code }) => code)
+
+describe.each(Object.entries(REPLICATED))('ready() of a %s', (feature, open) => {
+  async function withHolder(size: number) {
+    const { net, nodes } = await startCluster(size)
+    const holder = nodes.at(-1) as Node
+    const held = await open(holder, 'x')
+    await net.settle(held.ready())
+    await net.settle(Promise.resolve(held.write()))
+    await net.advance(1000)
+    return { net, nodes, holder }
+  }
+
+  const large = feature === 'mailbox' ? [] : [[70, 0] as const]
+  it.each([[2, 0], [3, 2500], [3, 200_000], ...large])(
+    'waits for the only holder among %i members, which paused %i ms earlier',
+    async (size, pausedMs) => {
+      const { net, holder } = await withHolder(size)
+      net.pause(holder)
+      await net.advance(pausedMs)
+      const newcomer = await start(net, 'new', ['n0'])
+      const handle = await open(newcomer, 'x')
+      await expect(net.settle(handle.ready({ timeoutMs: 15_000 }))).rejects.toMatchObject({
+        code: 'ERR_TIMEOUT',
+        message: expect.stringContaining(`unreachable: ${holder.name}`),
+      })
+      expect(codesOf(newcomer)).toContain('ERR_NOT_CAUGHT_UP')
+      net.resume(holder)
+      await net.settle(handle.ready())
+      expect(handle.count()).toBe(1)
+      expect(codesOf(newcomer)).not.toContain('ERR_NOT_CAUGHT_UP')
+    },
+  )
+
+  it.each([0, 30_000])(
+    'waits on a node that starts %i ms into a partition, away from all trackers',
+    async (delayMs) => {
+      const { net, nodes } = await withHolder(12)
+      const [seed, ...others] = nodes as [Node, ...Node[]]
+      const holder = others[0] as Node
+      const names = ['a', 'b', 'c', 'd']
+      for (const name of names) await net.settle(Promise.resolve((await open(holder, name)).write()))
+      await net.advance(15_000)
+      net.partition([seed], others)
+      await net.advance(delayMs)
+      const newcomer = await start(net, 'new', ['n0'])
+      net.partition([newcomer], others)
+      const handles = await Promise.all(names.map((name) => open(newcomer, name)))
+      const outcomes = await net.settle(Promise.allSettled(handles.map((handle) => handle.ready())), 70_000)
+      expect(outcomes.map(({ status }) => status)).toEqual(names.map(() => 'rejected'))
+      net.heal()
+      await net.settle(Promise.all(handles.map((handle) => handle.ready())))
+      expect(handles.map((handle) => handle.count())).toEqual([1, 1, 1, 1])
+    },
+  )
+
+  it.each<[string, (net: VirtualNetwork, holder: Node, other: Node) => unknown]>([
+    ['is killed', (net, holder) => net.crash(holder)],
+    ['leaves', (net, holder) => net.settle(holder.leave({ timeoutMs: 1000 }))],
+    ['restarts', (net, holder) => net.restart(holder)],
+    [
+      'loses power and is removed',
+      async (net, holder, other) => {
+        net.cutPower(holder)
+        await net.until(() => other.member(holder.name)?.status === 'failed', 60_000, 100)
+        await net.settle(other.remove(holder.name))
+      },
+    ],
+  ])('resolves without a holder that %s', async (_, end) => {
+    const { net, nodes, holder } = await withHolder(3)
+    await end(net, holder, nodes[0] as Node)
+    const handle = await open(await start(net, 'new', ['n0']), 'x')
+    await net.settle(handle.ready({ timeoutMs: 5000 }))
+    expect(handle.count()).toBe(0)
+  })
+
+  it('does not wait for a failed member that never had it', async () => {
+    const { net, nodes, holder } = await withHolder(4)
+    net.cutPower(holder)
+    await net.until(() => nodes[0]?.member(holder.name)?.status === 'failed', 60_000, 100)
+    const handle = await open(await start(net, 'new', ['n0']), 'brand-new')
+    await expect(net.settle(handle.ready({ timeoutMs: 1000 }))).resolves.toBeUndefined()
+  })
+
+  it('needs no missing member if a complete replica is reachable', async () => {
+    const { net, nodes, holder } = await withHolder(3)
+    const second = await open(nodes[0] as Node, 'x')
+    await net.settle(second.ready())
+    net.cutPower(holder)
+    await net.advance(20_000)
+    const third = await open(await start(net, 'new', ['n0']), 'x')
+    await net.settle(Promise.all([second, third].map((handle) => handle.ready({ timeoutMs: 1000 }))))
+    expect(third.count()).toBe(1)
+  })
+})

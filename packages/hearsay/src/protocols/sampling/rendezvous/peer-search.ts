@@ -1,0 +1,109 @@
+import type { Channel, PeerId } from '../../../core/env.ts'
+import type { Peers, PeerSearch } from '../../../core/ports.ts'
+import type { RendezvousAnswer } from './messages.ts'
+
+/** Queries are sent in batches that double in size, so that a search that soon finds a replica costs little. */
+const FIRST_BATCH = 4
+const MAX_BATCH = 128
+/** How long a batch holds up the next one. */
+const BATCH_TIMEOUT_MS = 250
+/** The delay before a member is asked again. It doubles with each try. */
+const RETRY_MS = 500
+const MAX_RETRY_MS = 4000
+/** In a larger cluster, the first tries are datagrams, so that a search does not connect to every member. */
+const MAX_CONNECTED = 32
+const DATAGRAM_TRIES = 3
+
+/** The rendezvous layer, as a search needs it. */
+export interface SearchHost {
+  readonly self: PeerId
+  readonly name: string
+  readonly members: Peers
+  now(): number
+  /** Returns a number that changes whenever a member joins or is gone. */
+  revision(): number
+  /** Sends a query, whose answer is passed to {@link MemberSweep.onAnswer} along with the same round. */
+  ask(member: PeerId, round: number, channel: Channel): void
+}
+
+/**
+ * The peer search. It asks every live member, this node included, whether it has an interest, and which other members it
+ * knows to have it. Trackers find a replica faster, but neither their silence nor a sample proves that there is none.
+ */
+export class MemberSweep implements PeerSearch {
+  readonly #host: SearchHost
+  readonly #maxAsked: number
+  /** The members that are still to be asked, and when. */
+  readonly #pending = new Map<PeerId, { dueAt: number; tries: number }>()
+  readonly #answered = new Set<PeerId>()
+  readonly #holders = new Set<PeerId>()
+  /** The members whose answer named members that this node cannot ask, with those names. */
+  readonly #witnesses = new Map<PeerId, readonly string[]>()
+  readonly #batch = new Set<PeerId>()
+  #batchSize = FIRST_BATCH
+  #batchEndsAt = 0
+  #round = 0
+  #revision = -1
+
+  constructor(host: SearchHost, maxAsked: number) {
+    this.#host = host
+    this.#maxAsked = maxAsked
+  }
+
+  get isOver(): boolean {
+    this.#refresh()
+    return this.#pending.size === this.#witnesses.size
+  }
+
+  get holders(): readonly PeerId[] {
+    return [...this.#holders]
+  }
+
+  get missing(): readonly string[] {
+    return [...new Set([...this.#witnesses.values()].flat())].sort()
+  }
+
+  poll(): void {
+    this.#refresh()
+    const { self, members } = this.#host
+    const now = this.#host.now()
+    if (this.#batch.size > 0 && now < this.#batchEndsAt) return
+    this.#batch.clear()
+    this.#batchEndsAt = now + BATCH_TIMEOUT_MS
+    const due = [...this.#pending].filter(([, { dueAt }]) => dueAt <= now).sort(([, a], [, b]) => a.tries - b.tries)
+    for (const [member, query] of due.slice(0, this.#batchSize)) {
+      const isConnected = members.neighbors.length <= MAX_CONNECTED || query.tries >= DATAGRAM_TRIES
+      query.dueAt = now + Math.min(MAX_RETRY_MS, RETRY_MS << Math.min(query.tries++, 8))
+      if (member !== self) this.#batch.add(member)
+      this.#host.ask(member, this.#round, isConnected ? 'connection' : 'datagram')
+    }
+    if (due.length > 0) this.#batchSize = Math.min(MAX_BATCH, 2 * this.#batchSize)
+  }
+
+  /** Returns whether the owner of the search should be notified. */
+  onAnswer(from: PeerId, { round, isInterested, hasState, names }: RendezvousAnswer): boolean {
+    this.#refresh()
+    if (round !== this.#round || !this.#pending.has(from)) return false
+    const { self, name: ownName, members } = this.#host
+    const missing = names.filter((name) => name !== ownName && members.peerOf(name) === undefined)
+    this.#batch.delete(from)
+    this.#answered.add(from)
+    if (hasState && from !== self) this.#holders.add(from)
+    if (missing.length > 0) this.#witnesses.set(from, missing)
+    else for (const map of [this.#witnesses, this.#pending]) map.delete(from)
+    return hasState || this.#batch.size === 0 || this.isOver || (isInterested && this.#answered.size <= MAX_CONNECTED)
+  }
+
+  /** Starts again if a member is gone that may have had state: it may have handed that over, or be missing now. */
+  #refresh(): void {
+    const { self, members } = this.#host
+    if (this.#revision === this.#host.revision()) return
+    this.#revision = this.#host.revision()
+    if ([...this.#pending.keys(), ...this.#holders].some((member) => member !== self && !members.includes(member))) {
+      this.#round++
+      for (const all of [this.#pending, this.#answered, this.#holders, this.#witnesses, this.#batch]) all.clear()
+    }
+    for (const member of [self, ...members.neighbors.slice(0, this.#maxAsked)])
+      if (!this.#answered.has(member) && !this.#pending.has(member)) this.#pending.set(member, { dueAt: 0, tries: 0 })
+  }
+}

@@ -1,0 +1,66 @@
+import type { PeerId } from '../../../core/env.ts'
+import type { PeerSearch } from '../../../core/ports.ts'
+import type { CrdtReplicatorPorts } from './ports.ts'
+import type { ValuePeer } from './value-peers.ts'
+import type { ValueSync } from './value-sync.ts'
+
+/** The number of queries that may be outstanding, which limits the connections that a short survey opens. */
+const MAX_OUTSTANDING = 4
+/** A query no longer counts as outstanding after this time, and is repeated after twice this time. */
+const QUERY_TIMEOUT_MS = 500
+
+/** Asks the replicas that the peer search finds for their current status. What they reported earlier does not count. */
+export class ReplicaSurvey {
+  /** The sequence number at which the survey began. */
+  readonly since: number
+  readonly search: PeerSearch
+  readonly #value: ValueSync
+  readonly #ports: CrdtReplicatorPorts
+  readonly #now: () => number
+  readonly #queriedAt = new Map<PeerId, number>()
+
+  constructor(value: ValueSync, ports: CrdtReplicatorPorts, now: () => number, maxAsked?: number) {
+    this.since = value.nextSequence()
+    this.search = ports.rendezvous.search(value.interest, maxAsked)
+    this.#value = value
+    this.#ports = ports
+    this.#now = now
+  }
+
+  /** The peers that have responded with a replica of the same type, those in this node's region first. */
+  get found(): ValuePeer[] {
+    return this.#value.peers.live.filter(
+      ({ responded, problem }) => responded > this.since && problem?.cause !== 'type',
+    )
+  }
+
+  /** Whether no further replica is to be expected among the live members. */
+  get isComplete(): boolean {
+    return (this.#ports.hasJoined?.() ?? true) && this.search.isOver && this.#unanswered.length === 0
+  }
+
+  /** Sends the next queries. Call it for as long as more peers are needed. */
+  poll(): void {
+    const now = this.#now()
+    if (this.#ports.hasJoined?.() ?? true) this.search.poll()
+    const ageOf = (peer: PeerId): number => now - (this.#queriedAt.get(peer) ?? Number.NEGATIVE_INFINITY)
+    const unanswered = this.#unanswered
+    const outstanding = unanswered.filter((peer) => ageOf(peer) < QUERY_TIMEOUT_MS).length
+    const due = [
+      ...unanswered.filter((peer) => !this.#queriedAt.has(peer)),
+      ...unanswered.filter((peer) => this.#queriedAt.has(peer) && ageOf(peer) >= 2 * QUERY_TIMEOUT_MS),
+    ]
+    for (const peer of due.slice(0, Math.max(0, MAX_OUTSTANDING - outstanding))) {
+      this.#queriedAt.set(peer, now)
+      this.#value.query(peer)
+    }
+    for (const peer of this.#queriedAt.keys()) if (!unanswered.includes(peer)) this.#queriedAt.delete(peer)
+  }
+
+  get #unanswered(): PeerId[] {
+    const { members } = this.#ports
+    return this.#value.peers.live.flatMap(({ id, responded }) =>
+      responded > this.since || !members.includes(id) ? [] : id,
+    )
+  }
+}
