@@ -10,10 +10,11 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
   /**
    * Resolves when this node is in a cluster, or has closed. Never rejects.
    *
-   * A node is in a cluster once it has joined another member, or another member has joined it. A node that is one of its
-   * own seeds starts the cluster after two probe intervals (2 s), if each other seed refuses the connection or has a name
-   * that does not exist. While a seed might be running but is unreachable, the node keeps waiting, and emits the warning
-   * `ERR_NO_SEED`. Without seeds, the promise resolves once any members in the snapshot have been tried.
+   * A node is in a cluster once it has joined a ready member, or a ready member has joined it. A node that is one of its
+   * own seeds starts the cluster after two probe intervals (2 s), if each other seed is new too, refuses the connection or
+   * has a name that does not exist. While a seed might be running but is unreachable, the node keeps waiting, and emits
+   * the warning `ERR_NO_SEED`.
+   * Without seeds, the promise resolves once any members in the snapshot have been tried.
    *
    * Being ready does not imply a quorum; see the `partition` option.
    *
@@ -23,7 +24,7 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    */
   readonly ready: Promise<void>
   /**
-   * Resolves when this node has joined a cluster, or has tried each seed once. Members known by then were in the
+   * Resolves when this node has joined another node, or has tried each seed once. Members known by then were in the
    * cluster before this node.
    */
   readonly seedsTried: Promise<void>

@@ -1,44 +1,65 @@
 import type { NodeWarning } from '../base/errors.ts'
+import type { PeerId } from '../core/env.ts'
 import type { Host } from '../host/host.ts'
+import type { Finding } from '../transport/ports.ts'
 
-/** How long a node that learns of a member through gossip waits for its seeds to send the whole member list. */
-const MEMBER_LIST_WAIT_MS = 500
+/** How long a node that another member has found waits for its own seeds to send their member lists. */
+export const MEMBER_LIST_WAIT_MS = 500
 /** The number of seeds that a warning lists. */
 const MAX_LISTED_SEEDS = 5
+/** A longer chain of waiting nodes, each the seed of the next, is taken for a cycle. */
+const MAX_CHAIN = 8
+/** The limit on the waiting peers that this node notifies when it is ready. The others find out at their next attempt. */
+const MAX_WAITING_PEERS = 1024
+const ADVICE = 'check that a seed is running and reachable, with the same key and label, or remove it from the seeds'
 
 /** The result of trying one seed. */
 export type SeedOutcome =
-  | { readonly seed: string; readonly status: 'self' | 'member' }
+  | { readonly seed: string; readonly status: 'self' }
+  | { readonly seed: string; readonly status: 'member'; readonly peer: PeerId }
   /** An `absent` seed is known not to be running. An `unreachable` one may be running, behind a partition. */
   | { readonly seed: string; readonly status: 'absent' | 'unreachable'; readonly reason: string }
 
+/** What {@link Readiness} needs from its node. */
+export interface ReadinessContext {
+  readonly host: Pick<Host, 'now' | 'schedule'>
+  /** How long a first node waits for the members that remember its previous instance to contact it. */
+  readonly graceMs: number
+  readonly liveCount: () => number
+  /** Exchanges member lists with a member. */
+  readonly syncWith: (peer: PeerId) => void
+  readonly warn: (warning: NodeWarning) => void
+}
+
 /**
- * Decides when a node is ready: when it is in a cluster with another member, or is entitled to start one.
+ * Decides when a node is ready: when it has the member list of a ready member, or is entitled to start a cluster.
  *
- * A node starts a cluster only if it is one of its own seeds and all the others are absent. A node listens before it
- * dials, so of two seeds that start together, at least one finds the other.
+ * A node starts a cluster only if none of its seeds is unreachable, and it is one of its own seeds. A node listens before
+ * it dials, so of two seeds that start together, at least one finds the other. Nodes can also be seeds only of each other.
+ * To detect that, each reports its distance along the seeds from a node that has a reason to wait. As in distance-vector
+ * routing, the distances in a cycle without such a node rise beyond the length of any path.
  */
 export class Readiness {
   /** See `BaseNode.ready`. */
   readonly ready: Promise<void>
   /** See `BaseNode.seedsTried`. */
   readonly seedsTried: Promise<void>
-  readonly #host: Pick<Host, 'now' | 'schedule'>
-  readonly #graceMs: number
-  readonly #warn: (warning: NodeWarning) => void
+  isReady = false
+  readonly #context: ReadinessContext
   readonly #startedAt: number
+  /** The distances that the waiting peers have reported. */
+  readonly #waiting = new Map<PeerId, number>()
+  #outcomes: readonly SeedOutcome[] = []
+  #isBlocked = true
   #resolveReady: () => void = () => {}
   #resolveSeedsTried: () => void = () => {}
-  #cancelStartingAlone: (() => void) | undefined
-  #hasMetMember = false
+  #cancelStarting: (() => void) | undefined
+  #hasMetReadyMember = false
   #hasMetSeed = false
 
-  /** @param graceMs - How long a first node waits for the members that remember its previous instance to contact it. */
-  constructor(host: Pick<Host, 'now' | 'schedule'>, graceMs: number, warn: (warning: NodeWarning) => void) {
-    this.#host = host
-    this.#graceMs = graceMs
-    this.#warn = warn
-    this.#startedAt = host.now()
+  constructor(context: ReadinessContext) {
+    this.#context = context
+    this.#startedAt = context.host.now()
     this.ready = new Promise((resolve) => {
       this.#resolveReady = resolve
     })
@@ -47,43 +68,100 @@ export class Readiness {
     })
   }
 
+  /** 0 if this node is ready, 1 if it waits for reasons of its own, and otherwise one more than its nearest seed. */
+  get distance(): number {
+    if (this.isReady || this.#hasMetReadyMember) return 0
+    if (this.#isBlocked || this.#count('self') > 0) return 1
+    const seeds = this.#outcomes.flatMap((outcome) => ('peer' in outcome ? (this.#waiting.get(outcome.peer) ?? 1) : []))
+    return 1 + Math.min(MAX_CHAIN, ...seeds)
+  }
+
+  /** Whether this node must ask its seeds to learn whether it may start a cluster. */
+  get dependsOnSeeds(): boolean {
+    return this.distance > 0 && this.#count('self') === 0
+  }
+
   /** Ends both waits, because the node has joined a cluster, has no seeds or has closed. */
   resolve(): void {
+    this.isReady = true
     this.#resolveSeedsTried()
     this.#resolveReady()
+    for (const peer of this.#waiting.keys()) this.#context.syncWith(peer)
+    this.#waiting.clear()
   }
 
-  /** Call when another member appears, which may have joined this node. */
-  onMember(): void {
-    if (this.#hasMetMember) return
-    this.#hasMetMember = true
-    void this.seedsTried.then(this.#resolveReady)
-    this.#host.schedule(MEMBER_LIST_WAIT_MS, () => this.resolve())
-  }
-
-  /** Call after each attempt to join, with the outcomes of the configured seeds. */
-  onSeedsTried(outcomes: readonly SeedOutcome[]): void {
-    if (outcomes.length === 0) return this.resolve()
-    const has = (wanted: SeedOutcome['status']): boolean => outcomes.some(({ status }) => status === wanted)
-    this.#resolveSeedsTried()
-    this.#hasMetSeed ||= has('member')
-    if (this.#hasMetSeed) return
-    const mayStartAlone = has('self') && !has('unreachable')
-    if (mayStartAlone) this.#cancelStartingAlone ??= this.#host.schedule(this.#graceMs, this.#resolveReady)
-    else {
-      this.#cancelStartingAlone?.()
-      this.#cancelStartingAlone = undefined
+  /** Call when this node has merged the member list of another node, with the distance which that node reported. */
+  onMemberList(peer: PeerId, distance: number): void {
+    if (this.distance === 0) return
+    if (distance > 0) {
+      if (this.#waiting.size < MAX_WAITING_PEERS || this.#waiting.has(peer)) this.#waiting.set(peer, distance)
+      return this.#decide()
     }
-    if (this.#host.now() - this.#startedAt >= this.#graceMs) this.#warnAbout(outcomes, mayStartAlone)
+    this.#waiting.delete(peer)
+    this.#hasMetReadyMember = true
+    void this.seedsTried.then(() => this.resolve())
+    this.#context.host.schedule(MEMBER_LIST_WAIT_MS, () => this.resolve())
   }
 
-  #warnAbout(outcomes: readonly SeedOutcome[], mayStartAlone: boolean): void {
-    const failures = outcomes.flatMap((outcome) => ('reason' in outcome ? `${outcome.seed} (${outcome.reason})` : []))
-    if (failures.length === 0) return
-    const listed = failures.slice(0, MAX_LISTED_SEEDS).join(', ')
-    const advice = mayStartAlone
-      ? 'this node starts the cluster, and keeps trying them'
-      : 'check that a seed is running and reachable, with the same key and label'
-    this.#warn({ code: 'ERR_NO_SEED', message: `no seed could be joined: ${listed}; ${advice}` })
+  /** Call when this node has joined another one, or has waited long enough for that in the company of others. */
+  onJoined(): void {
+    this.#resolveSeedsTried()
+  }
+
+  /**
+   * Call after each attempt to join, with the outcomes of the configured seeds.
+   * @param isReturning - Whether the node has the snapshot of an earlier run. It then needs only a majority of its seeds,
+   *   so that a cluster returns from a power failure that one seed has not survived.
+   */
+  onSeedsTried(outcomes: readonly SeedOutcome[], isReturning: boolean): void {
+    if (outcomes.length === 0) return this.resolve()
+    const { host, graceMs, warn } = this.#context
+    this.#outcomes = outcomes
+    const responded = Math.min(1, this.#count('self')) + this.#count('member')
+    this.#isBlocked = responded === 0 || this.#count('unreachable') >= (isReturning ? responded : 1)
+    this.#resolveSeedsTried()
+    this.#decide()
+    this.#hasMetSeed ||= this.#count('member') > 0
+    const quietMs = this.#hasMetSeed ? 3 * graceMs : graceMs // a seed has a grace period of its own
+    if ((this.#hasMetSeed && this.isReady) || host.now() - this.#startedAt < quietMs) return
+    const [finding] = this.findings()
+    const failures = this.#describe((outcome) => 'reason' in outcome)
+    if (finding !== undefined) warn({ code: finding.code, message: `${finding.message}; ${finding.advice}` })
+    else if (!this.#hasMetSeed && failures !== '') {
+      const advice = this.#mayStart ? 'this node starts the cluster, and keeps trying them' : ADVICE
+      warn({ code: 'ERR_NO_SEED', message: `no seed could be joined: ${failures}; ${advice}` })
+    }
+  }
+
+  /** Reports why the node is not ready, if only a change outside of it can end that. */
+  findings(): Finding[] {
+    if (this.distance === 0 || this.#outcomes.length === 0 || this.#mayStart) return []
+    const problem = this.#count('member') === 0 ? 'no seed could be joined' : 'no seed has reached the cluster yet'
+    const seeds = this.#describe(({ status }) => status !== 'self')
+    return [{ code: 'ERR_NO_SEED', message: `${problem}: ${seeds}`, advice: ADVICE }]
+  }
+
+  get #mayStart(): boolean {
+    const longestPath = Math.min(MAX_CHAIN, this.#context.liveCount())
+    return !this.#isBlocked && (this.#count('self') > 0 || this.distance > longestPath)
+  }
+
+  #decide(): void {
+    const { host, graceMs } = this.#context
+    if (this.#mayStart) this.#cancelStarting ??= host.schedule(graceMs, () => this.resolve())
+    else {
+      this.#cancelStarting?.()
+      this.#cancelStarting = undefined
+    }
+  }
+
+  #count(wanted: SeedOutcome['status']): number {
+    return this.#outcomes.filter(({ status }) => status === wanted).length
+  }
+
+  #describe(isListed: (outcome: SeedOutcome) => boolean): string {
+    const describe = (outcome: SeedOutcome): string =>
+      `${outcome.seed} (${'reason' in outcome ? outcome.reason : 'is waiting for its own seeds'})`
+    return this.#outcomes.filter(isListed).slice(0, MAX_LISTED_SEEDS).map(describe).join(', ')
   }
 }

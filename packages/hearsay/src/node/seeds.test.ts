@@ -122,8 +122,8 @@ describe('replicas with the same seeds', () => {
         await net.createNode({ name, join: names })
         if (spacingMs > 0) await net.advance(spacingMs)
       }
-      await net.settle(Promise.all(net.nodes.map(({ ready }) => ready)), 2000)
-      await net.until(() => net.nodes.every((node) => aliveCount(node) === 5), 2000)
+      await net.settle(Promise.all(net.nodes.map(({ ready }) => ready)), 2500)
+      await net.until(() => net.nodes.every((node) => aliveCount(node) === 5), 1500)
     }
   })
 
@@ -157,11 +157,65 @@ describe('a seed that does not respond', () => {
     await net.settle(b.ready, 1000)
   })
 
-  it('does not delay a node that another member joins', async () => {
+  it('does not delay a node that a ready member joins', async () => {
     const net = virtualNetwork()
     await createIdleMachine(net, 'off', false)
     const a = await net.createNode({ name: 'a', join: 'off' })
-    await net.createNode({ join: 'a' })
+    void (await net.createNode()).join(a.address)
     await net.settle(a.ready, 600)
   })
+})
+
+describe('new nodes that find only each other', () => {
+  it.each([
+    ['a chain', [['old'], ['n0'], ['n1'], ['n2']]],
+    ['the same seeds', Array.from({ length: 3 }, () => ['old', 'n0', 'n1'])],
+    ['a cycle', [['old', 'n2'], ['n0'], ['n1']]],
+  ])('are not ready, say why, and are all ready as soon as one reaches the cluster: %s', async (_, seeds) => {
+    const net = virtualNetwork()
+    const old = await net.createNode({ name: 'old' })
+    const nodes: HearsayNode[] = []
+    for (const [i, join] of seeds.entries()) nodes.push(await net.createNode({ name: `n${i}`, join }))
+    const heal = net.partition([old], nodes)
+    const seen = nodes.map(watch)
+    await net.advance(90_000)
+    expect(nodes.map(aliveCount)).toEqual(nodes.map(() => nodes.length))
+    expect(seen.filter(({ isReady }) => isReady)).toEqual([])
+    for (const node of nodes) expect(node.findings()).toMatchObject([{ code: 'ERR_NO_SEED' }])
+    heal()
+    await net.until(() => seen.some(({ isReady }) => isReady), 3000)
+    await net.settle(Promise.all(nodes.map(({ ready }) => ready)), 100)
+    for (const node of nodes) expect([node.member('old')?.status, node.findings()]).toEqual(['alive', []])
+  })
+
+  it.each([2, 3, 12])('start a cluster if %i of them have only each other as seeds', async (size) => {
+    const net = virtualNetwork()
+    for (let i = 0; i < size; i++) await net.createNode({ name: `n${i}`, join: `n${(i + 1) % size}` })
+    await net.settle(Promise.all(net.nodes.map(({ ready }) => ready)), size < 4 ? 5000 : 20_000)
+  })
+
+  it('start the cluster again without one seed, if most seeds return with a snapshot', async () => {
+    const net = virtualNetwork()
+    const nodes = await net.createCluster(3, (i) => ({ name: `n${i}`, join: ['n0', 'n1', 'n2'], snapshot: 'snapshot' }))
+    await net.advance(5000)
+    for (const node of nodes) net.crash(node)
+    net.cutPower(await net.restart(nodes[2] as HearsayNode))
+    const first = watch(await net.restart(nodes[0] as HearsayNode))
+    await net.advance(30_000)
+    expect(first.isReady).toBe(false)
+    await net.restart(nodes[1] as HearsayNode)
+    await net.until(() => first.isReady, 15_000)
+  })
+})
+
+it('a node without seeds tries all members of its snapshot before it is ready alone', async () => {
+  for (let seed = 1; seed <= 3; seed++) {
+    const net = virtualNetwork({ seed })
+    const [first, survivor, ...others] = await net.createCluster(12, (i) => ({ join: [], ...(i === 0 && { snapshot: 'snapshot' }) }))
+    await net.advance(2000)
+    for (const node of [first, ...others]) net.crash(node as HearsayNode)
+    const restarted = await net.restart(first as HearsayNode)
+    await net.settle(restarted.ready)
+    expect(restarted.member(survivor?.name ?? '')?.status).toBe('alive')
+  }
 })

@@ -7,7 +7,7 @@ import type { NodeHost } from '../host/host.ts'
 import type { SeedSource } from '../host/seed-source.ts'
 import type { Joiner } from './joiner.ts'
 import type { PluginMembership } from './plugin.ts'
-import type { Readiness, SeedOutcome } from './readiness.ts'
+import { MEMBER_LIST_WAIT_MS, type Readiness, type SeedOutcome } from './readiness.ts'
 import type { RejoinTarget } from './rejoiner.ts'
 import { DEFAULT_PORT } from './settings.ts'
 
@@ -20,7 +20,7 @@ const PROBER_JOIN_INTERVAL_MS = 1000
 /** A lookup that takes longer causes a warning. It is not canceled, because the resolver has its own timeout. */
 const SLOW_LOOKUP_MS = 5000
 
-/** While the node is alone, it pings one of the seeds that it could not join at this interval. */
+/** While the node is alone or not ready, it pings one of the seeds that it could not join at this interval. */
 const SEED_PING_INTERVAL_MS = 500
 
 type ExtraSeeds = Parameters<PluginMembership['addSeeds']>[0]
@@ -31,6 +31,7 @@ export interface SeedsContext {
   readonly membership: Membership
   readonly joiner: Joiner
   readonly readiness: Readiness
+  readonly syncWith: (peer: PeerId) => void
   readonly warn: (warning: NodeWarning) => void
 }
 
@@ -51,6 +52,7 @@ export class Seeds implements RejoinTarget {
   /** The seeds that have not been joined, starting with the next to ping. */
   readonly #unjoined = new Set<PeerId>()
   #isPinging = false
+  #hasMetMember = false
   #nextProberJoinAt = 0
   #isClosed = false
 
@@ -91,14 +93,31 @@ export class Seeds implements RejoinTarget {
   }
 
   async joinSeeds(force: boolean): Promise<void> {
+    const { readiness, membership, syncWith } = this.#context
     const live = this.#livePeers()
     const replay = this.#shouldReplay
-    const join: JoinPeer = (peer) => this.#joinPeer(peer, !force && live.has(peer), replay)
+    const isForced = force || readiness.dependsOnSeeds
+    const join: JoinPeer = (peer) => this.#joinPeer(peer, !isForced && live.has(peer), replay)
+    const joinExtras = (hosts: readonly HostPort[]) => Promise.all(hosts.map((host) => this.#joinHost(host, join)))
+    const member = readiness.isReady ? undefined : membership.randomLive()
+    if (member !== undefined) syncWith(member) // it may have reached the cluster meanwhile
     const [outcomes] = await Promise.all([
       Promise.all(this.sources.map((source, index) => this.#joinSource(source, index, join))),
-      Promise.all(this.#extraHosts(live).map((host) => this.#joinHost(host, join))),
+      joinExtras(this.#extraHosts(live)),
     ])
-    if (!this.#isClosed) this.#context.readiness.onSeedsTried(outcomes.flat())
+    if (this.sources.length === 0 && !readiness.isReady && this.isAlone()) await joinExtras(this.#allExtraHosts())
+    if (!this.#isClosed) readiness.onSeedsTried(outcomes.flat(), this.#extras.length > 0)
+  }
+
+  /** Call when another member appears. It may be one of the seeds, or be known only through gossip. */
+  onMember(): void {
+    const { readiness } = this.#context
+    if (this.#hasMetMember) return
+    this.#hasMetMember = true
+    this.#host.schedule(MEMBER_LIST_WAIT_MS, () => {
+      readiness.onJoined()
+      if (readiness.distance > 0 && !this.#isClosed) void this.joinSeeds(false)
+    })
   }
 
   /**
@@ -151,7 +170,7 @@ export class Seeds implements RejoinTarget {
     const { book, self } = this.#host.network
     const seed = book.describe(peer)
     if (peer === self) return { seed, status: 'self' }
-    if (isMember) return { seed, status: 'member' }
+    if (isMember) return { seed, status: 'member', peer }
     this.#watch(peer)
     const failure = await this.#context.joiner.joinPeer(peer, { replay })
     if (failure === undefined) this.#unjoined.delete(peer)
@@ -159,7 +178,7 @@ export class Seeds implements RejoinTarget {
       return { seed, status: failure.refused ? 'absent' : 'unreachable', reason: failure.reason }
     if (this.isAlone()) return { seed, status: 'self' } // another address of this node, or a load balancer that chose it
     this.#shouldReplay = false
-    return { seed, status: 'member' }
+    return { seed, status: 'member', peer }
   }
 
   #watch(peer: PeerId): void {
@@ -174,17 +193,21 @@ export class Seeds implements RejoinTarget {
     const { membership } = this.#context
     const [peer] = this.#unjoined
     this.#isPinging = false
-    if (peer === undefined || this.#isClosed || !this.isAlone()) return this.#unjoined.clear()
+    if (peer === undefined || !this.#isSearching()) return this.#unjoined.clear()
     this.#unjoined.delete(peer)
     this.#watch(peer)
     membership.ping(peer, () => this.#host.defer(() => this.#onSeedAck(peer)))
   }
 
   #onSeedAck(peer: PeerId): void {
-    if (this.#isClosed || !this.isAlone()) return
+    if (!this.#isSearching()) return
     void this.joinSeeds(false)
-    this.#context.membership.pull(peer, () => this.isAlone()) // in case the join waits for an earlier connection attempt
+    this.#context.membership.pull(peer, () => this.#isSearching()) // in case the join waits for an earlier connection attempt
     this.#unjoined.delete(peer)
+  }
+
+  #isSearching(): boolean {
+    return !this.#isClosed && (this.isAlone() || !this.#context.readiness.isReady)
   }
 
   #lookUp<T>(key: string, seed: string, start: () => Promise<T>): Promise<T> {
@@ -210,6 +233,12 @@ export class Seeds implements RejoinTarget {
     const { book } = this.#host.network
     const live = this.isAlone() ? undefined : new Set([...livePeers].map((peer) => book.describe(peer)))
     return this.#extras.flatMap((next) => next(live)).map((address) => parseAddress(address))
+  }
+
+  /** The extra seeds come a few at a time, in a cycle. */
+  #allExtraHosts(): readonly HostPort[] {
+    const addresses = Array.from({ length: MAX_SEEDS }, () => this.#extras.flatMap((next) => next(undefined))).flat()
+    return [...new Set(addresses)].slice(0, MAX_SEEDS).map((address) => parseAddress(address))
   }
 
   #livePeers(): ReadonlySet<PeerId> {

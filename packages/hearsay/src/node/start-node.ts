@@ -167,18 +167,21 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     )
     this.#joiner = new Joiner(host, (peer, replay) => this.#layers.run(() => this.#serf.layer.join(peer, replay)))
     const warn = (warning: NodeWarning): void => this.#events.warn(warning)
-    const readiness = new Readiness(host, FIRST_NODE_GRACE_PROBES * settings.swim.probeIntervalMs, warn)
+    const syncWith = (peer: PeerId): void => void (this.isClosed || this.#layers.run(() => swim.syncWith(peer)))
+    const graceMs = FIRST_NODE_GRACE_PROBES * settings.swim.probeIntervalMs
+    const readiness = new Readiness({ host, graceMs, liveCount: () => swim.liveCount, syncWith, warn })
+    swim.exchangeWaiting(readiness)
     this.#readiness = readiness
-    this.#seeds = new Seeds(settings.join, { host, membership: swim, joiner: this.#joiner, readiness, warn })
+    this.#seeds = new Seeds(settings.join, { host, membership: swim, joiner: this.#joiner, readiness, syncWith, warn })
     this.#rejoiner = new Rejoiner(this.#seeds)
     this.#plugins = new PluginRegistry(this.#pluginContext(), plugins)
     this.#swim.on('joined', ({ peer }) => {
       this.#joiner.settle(peer, undefined)
-      if (!this.#seeds.isAlone()) readiness.resolve()
+      if (!this.#seeds.isAlone()) readiness.onJoined()
     })
     this.#swim.on('join-failed', (failure) => this.#joiner.settle(failure.peer, failure))
     this.#swim.on('member-joined', ({ member }) => {
-      if (member.node !== name) readiness.onMember()
+      if (member.node !== name) this.#seeds.onMember()
     })
     if (signed !== undefined)
       this.#swim.on('member-gone', ({ member }) => this.#layers.run(() => signed.onGone(member)))
@@ -267,7 +270,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   }
 
   findings(): readonly Finding[] {
-    return [...this.#directory.findings(), ...this.#transport.findings(), ...this.#plugins.findings()]
+    return [this.#readiness, this.#directory, this.#transport, this.#plugins].flatMap((part) => part.findings())
   }
 
   async leave(options: LeaveOptions = {}): Promise<LeaveResult> {

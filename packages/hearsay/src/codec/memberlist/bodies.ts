@@ -123,11 +123,12 @@ export const ALIVE: Struct<AliveBody> = struct<AliveBody>([
   ['Vsn', sharedBlob],
 ])
 
-/** The header of a push/pull (type 6). */
+/** The header of a push/pull (type 6). `Waiting` is a hearsay extension and is omitted when 0. */
 export interface PushPullHeader {
   Nodes: number
   UserStateLen: number
   Join: boolean
+  Waiting: number
 }
 
 /** The codec for a push/pull header. */
@@ -135,6 +136,7 @@ export const PUSH_PULL_HEADER: Struct<PushPullHeader> = struct<PushPullHeader>([
   ['Nodes', int],
   ['UserStateLen', int],
   ['Join', bool],
+  ['Waiting', u16, 'omit-empty'],
 ])
 
 /** One member in a push/pull. */

@@ -163,6 +163,7 @@ export class MessageWriter {
       Nodes: message.members.length,
       UserStateLen: this.#inner.length,
       Join: message.join,
+      Waiting: message.waiting ?? 0,
     })
     for (const member of message.members) this.#member(writer, member)
     writer.raw(this.#inner.view())

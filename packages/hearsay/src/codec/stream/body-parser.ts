@@ -97,7 +97,8 @@ export class PushPullParser implements BodyParser {
     if (header === undefined || !this.#readNodes()) return undefined
     if (this.#source.available < header.UserStateLen) return undefined
     const state = this.#messages.readState(this.#source.take(header.UserStateLen))
-    return { tag: this.#tag, join: header.Join, members: this.#members(), state } as PushPull | PushPullReply
+    const table = { tag: this.#tag, join: header.Join, members: this.#members(), state }
+    return (header.Waiting === 0 ? table : { ...table, waiting: header.Waiting }) as PushPull | PushPullReply
   }
 
   #readHeader(): PushPullHeader | undefined {

@@ -119,6 +119,8 @@ export interface PushPull extends StreamRequest {
   readonly members: readonly MemberRecord[]
   /** The application's state, such as Serf's clocks and events. */
   readonly state: Message | undefined
+  /** Above 0 if the sender has not reached a cluster yet, so that its table may lack most members. */
+  readonly waiting?: number
 }
 
 /** The receiver's table from before it merged the {@link PushPull}. */
@@ -127,6 +129,7 @@ export interface PushPullReply extends Message {
   readonly join: boolean
   readonly members: readonly MemberRecord[]
   readonly state: Message | undefined
+  readonly waiting?: number
 }
 
 /** The TCP fallback probe for networks that drop datagrams. It is answered by a {@link StreamAck}. */

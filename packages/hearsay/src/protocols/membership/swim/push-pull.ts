@@ -18,6 +18,13 @@ const CATCH_UP_INTERVAL_MS = 1000
 /** Returns the application's part of a push-pull. */
 export type StateProvider = (join: boolean) => Message | undefined
 
+/** Sends and receives the `waiting` field of push-pulls. */
+export interface WaitingExchange {
+  readonly distance: number
+  /** Called when the table of another node has been merged. */
+  onMemberList(peer: PeerId, distance: number): void
+}
+
 /** Decides whether a peer's member table is merged. */
 type MergeFilter = (members: readonly MemberRecord[]) => boolean
 
@@ -26,6 +33,7 @@ type MergeFilter = (members: readonly MemberRecord[]) => boolean
  * (anti-entropy; Demers et al., 1987).
  */
 export class PushPullExchange {
+  waiting: WaitingExchange | undefined
   readonly #context: SwimContext
   readonly #rules: StateRules
   #joining: Set<PeerId> | undefined
@@ -164,7 +172,9 @@ export class PushPullExchange {
   }
 
   #table<Tag>(tag: Tag, join: boolean): Omit<PushPull, 'tag'> & { readonly tag: Tag } {
-    return { tag, join, members: this.#members(), state: this.#provideState?.(join) }
+    const table = { tag, join, members: this.#members(), state: this.#provideState?.(join) }
+    const waiting = this.waiting?.distance ?? 0
+    return waiting === 0 ? table : { ...table, waiting }
   }
 
   #members(): readonly MemberRecord[] {
@@ -188,6 +198,7 @@ export class PushPullExchange {
     if (theirs.state !== undefined) {
       emit(this.#context, { type: 'state', from, join: theirs.join, isSolicited, state: theirs.state })
     }
+    if (theirs.members.length > 0 && this.#context.table.live > 1) this.waiting?.onMemberList(from, theirs.waiting ?? 0)
     return undefined
   }
 

@@ -33,7 +33,7 @@ import {
 import type { SwimOptions } from './options.ts'
 import { TransportHealth } from './transport-health.ts'
 import { Prober } from './prober.ts'
-import { PushPullExchange, type StateProvider } from './push-pull.ts'
+import { PushPullExchange, type StateProvider, type WaitingExchange } from './push-pull.ts'
 import { RollCall } from './roll-call.ts'
 import { StateRules } from './rules.ts'
 import { SERF_VERSIONS } from './versions.ts'
@@ -302,6 +302,11 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
 
   provideState(provider: StateProvider): void {
     this.#exchange.provideState(provider)
+  }
+
+  /** Lets push-pulls carry whether their senders are still waiting for a cluster. */
+  exchangeWaiting(waiting: WaitingExchange): void {
+    this.#exchange.waiting = waiting
   }
 
   provideAckPayload(provider: () => Uint8Array): void {
