@@ -40,7 +40,7 @@ export class SwimMachine {
     const notifier = new SuspectNotifier(this.context, () => {})
     this.rules = new StateRules(
       this.context,
-      { broadcast: (message) => this.updates.push(message) },
+      { broadcast: (message) => this.updates.push(message), cancel() {} },
       notifier,
       () => {},
     )

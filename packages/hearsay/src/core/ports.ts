@@ -398,6 +398,12 @@ export interface ProbedEvent extends LayerEvent {
   readonly payload: Uint8Array
 }
 
+/** The layer has started or stopped using an address that no listed member has. */
+export interface AddressEvent extends LayerEvent {
+  readonly type: 'address-retained' | 'address-released'
+  readonly peer: PeerId
+}
+
 /** Every event that a membership layer emits. */
 export type MembershipEvent =
   | MemberJoinedEvent
@@ -418,4 +424,5 @@ export type MembershipEvent =
   | StateRejectedEvent
   | InputRejectedEvent
   | AdmissionRestrictedEvent
+  | AddressEvent
   | ProbedEvent

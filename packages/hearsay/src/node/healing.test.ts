@@ -186,3 +186,55 @@ describe('a node that restarts after a graceful leave', () => {
     expect(isWhole([seed, newcomer, successor])).toBe(true)
   })
 })
+
+describe('an absence that outlasts the reaping of failed members', () => {
+  it('heals although the smaller side has grown meanwhile', async () => {
+    const net = virtualNetwork()
+    const nodes = await net.createCluster(5, { ...REAP_SOON, join: [] })
+    const [small, large] = [nodes.slice(0, 2), nodes.slice(2)]
+    net.partition(small, large)
+    await net.advance(30_000)
+    for (let i = 0; i < 2; i++) {
+      const added = await net.createNode({ ...REAP_SOON, join: nodes[0]?.name })
+      net.partition([added], large)
+    }
+    await net.advance(120_000)
+    expect(nodes.map((node) => node.members().length)).toEqual([4, 4, 3, 3, 3])
+    net.heal()
+    await net.until(() => isWhole(net.nodes), 600_000, 1000)
+  })
+
+  it('heals although the larger side has restarted meanwhile', async () => {
+    const net = virtualNetwork()
+    const [lone, ...others] = await net.createCluster(3, (i) => ({
+      ...REAP_SOON,
+      name: `n${i}`,
+      join: i === 2 ? 'n1' : [],
+    }))
+    net.partition([lone as BaseNode], others)
+    await net.advance(120_000)
+    for (const node of others) await net.restart(node)
+    await net.advance(5000)
+    net.heal()
+    expect(await net.until(() => isWhole(net.nodes), 60_000, 50)).toBeLessThanOrEqual(HEAL_MS)
+  })
+
+  it('does not bring back a member that left during a pause', async () => {
+    const net = virtualNetwork()
+    const serf = { reconnectTimeoutMs: 60_000, tombstoneTimeoutMs: 60_000 }
+    const [paused, gone, ...others] = (await net.createCluster(4, { serf })) as [HearsayNode, HearsayNode, HearsayNode]
+    gone.setTags({ version: '2' })
+    await net.until(() => paused.member(gone.name)?.tags['version'] === '2', 1000, 1)
+    net.partition([paused], [gone, ...others])
+    net.pause(paused)
+    await net.settle(gone.leave())
+    await net.advance(120_000)
+    const joined = new Set<string>()
+    for (const node of others) node.on('join', ({ name }) => joined.add(name))
+    net.heal()
+    net.resume(paused)
+    await net.advance(40_000)
+    expect([...joined]).toEqual([paused.name])
+    expect(names(paused)).toEqual(names(others[0]))
+  })
+})

@@ -34,6 +34,8 @@ export class Members {
     for (const type of ['join', 'leave', 'fail', 'update', 'reap'] as const) serf.on(type, (e) => this.#onChange(e))
     serf.on('address-retained', ({ peer }) => book.pin(peer))
     serf.on('address-released', ({ peer }) => book.unpin(peer))
+    swim.on('address-retained', ({ peer }) => book.pin(peer))
+    swim.on('address-released', ({ peer }) => book.unpin(peer))
     swim.on('member-suspected', ({ member, from }) => this.#emitAbout(member.node, 'suspect', { from }))
     swim.on('member-refuted', ({ member }) => this.#emitAbout(member.node, 'refute', {}))
     swim.on('name-conflict', ({ member, claimant }) => this.#onConflict(member.node, book.describe(claimant)))

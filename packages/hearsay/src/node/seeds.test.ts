@@ -211,7 +211,10 @@ describe('new nodes that find only each other', () => {
 it('a node without seeds tries all members of its snapshot before it is ready alone', async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const net = virtualNetwork({ seed })
-    const [first, survivor, ...others] = await net.createCluster(12, (i) => ({ join: [], ...(i === 0 && { snapshot: 'snapshot' }) }))
+    const [first, survivor, ...others] = await net.createCluster(12, (i) => ({
+      join: [],
+      ...(i === 0 && { snapshot: 'snapshot' }),
+    }))
     await net.advance(2000)
     for (const node of [first, ...others]) net.crash(node as HearsayNode)
     const restarted = await net.restart(first as HearsayNode)

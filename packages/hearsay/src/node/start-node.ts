@@ -52,6 +52,9 @@ const LEAVE_TIMEOUT_MS = 15_000
 /** The probe intervals for which a first node waits to be found by an existing cluster before it is ready alone. */
 const FIRST_NODE_GRACE_PROBES = 2
 
+/** After a shorter pause, a node trusts its member list even if the others reap members sooner. */
+const MIN_LONG_PAUSE_MS = 60_000
+
 /** Everything that determines a node, apart from its host. */
 export interface NodePlan {
   readonly settings: NodeSettings
@@ -368,6 +371,12 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   #onRuntimeEvent(event: RuntimeEvent): void {
     this.#layers.handle(() => {
       this.#layers.stack.onEvent(event)
+      const { reconnectTimeoutMs, tombstoneTimeoutMs } = this.#settings.serf
+      if (
+        event.type === 'lag' &&
+        event.ms >= Math.max(MIN_LONG_PAUSE_MS, Math.min(reconnectTimeoutMs, tombstoneTimeoutMs) / 2)
+      )
+        this.#swim.layer.doubtMembers()
       if (event.type === 'connection-lost') for (const mounted of this.#mounted) mounted.report(event)
     })
   }

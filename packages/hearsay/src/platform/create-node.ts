@@ -53,7 +53,7 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   const host = await SocketHost.open(sockets, plan.settings.swim.streamTimeoutMs, packetFilter)
   const address = host.network.book.describe(host.network.self)
   const firstPort = sockets.advertise.port || sockets.bind.port
-  const own = sockets.portCount > 1 ? replicaOptions(options, firstPort, address) : options
+  const own = sockets.portCount > 1 ? replicaOptions(options, firstPort, address, seeds) : options
   const { settings, plugins } = planSocketNode(own, defaultName(address))
   return (await startNode(host, {
     settings,

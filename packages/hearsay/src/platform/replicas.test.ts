@@ -62,6 +62,19 @@ describe('replicas with the same options', () => {
     await waitUntil('it is a member', () => [replacement, ...others].every((node) => aliveCount(node) === 3))
   })
 
+  it('find a cluster in which no replica has the first port', async () => {
+    const ports = await freePorts(3)
+    const running = await start({ name: 'reloaded', bind: `127.0.0.1:${ports[2]}` })
+    const node = await start({
+      name: 'new',
+      bind: `127.0.0.1:${ports[0]}`,
+      portCount: 3,
+      join: `127.0.0.1:${ports[0]}`,
+    })
+    await node.ready
+    expect(node.member(running.name)?.status).toBe('alive')
+  })
+
   it('have their own snapshots, share a keyring, and cannot share the folder of a store', async () => {
     const folder = mkdtempSync(join(root, 'data-'))
     const [oldKey, newKey] = [1, 2].map((byte) => Buffer.alloc(16, byte).toString('base64')) as [string, string]

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os'
-import { parseAddress } from '../base/address.ts'
+import { type HostPort, parseAddress } from '../base/address.ts'
 import { formatHostPort } from '../base/ip.ts'
 import type { AnyPlugin, Plugin } from '../node/plugin.ts'
 import { DEFAULT_PORT } from '../node/settings.ts'
@@ -9,6 +9,8 @@ type AnyNodeOptions = NodeOptions<readonly AnyPlugin[]>
 
 /** Shorter than the time after which a node at the first port starts a cluster by itself. */
 const FIRST_PORT_CHECK_MS = 500
+/** The time for each port of a seed to respond, and the pause after all have been tried. */
+const SEARCH = { timeoutMs: 1000, pauseMs: 15_000 } as const
 
 /** Returns the default name of the node that advertises an address. Each port of a host has its own. */
 export function defaultName(address: string): string {
@@ -22,8 +24,16 @@ export function defaultName(address: string): string {
  *
  * @param firstPort - The port that the replica at the first port advertises.
  * @param address - The address that this replica advertises.
+ * @param fixedSeeds - The seeds that are addresses or host names.
  */
-export function replicaOptions(options: AnyNodeOptions, firstPort: number, address: string): AnyNodeOptions {
+export function replicaOptions(
+  shared: AnyNodeOptions,
+  firstPort: number,
+  address: string,
+  fixedSeeds: readonly HostPort[],
+): AnyNodeOptions {
+  const hosts = fixedSeeds.filter(({ port }) => port === firstPort)
+  const options = { ...shared, plugins: [...(shared.plugins ?? []), portSearch(hosts, shared.portCount ?? 1)] }
   const { host, port } = parseAddress(address)
   const seeds = [options.join ?? []].flat()
   if (port === firstPort) return seeds.length > 0 ? options : { ...options, join: address }
@@ -32,7 +42,32 @@ export function replicaOptions(options: AnyNodeOptions, firstPort: number, addre
     ...options,
     join: [...new Set([...seeds, firstAddress])],
     ...(typeof options.snapshot === 'string' && { snapshot: `${options.snapshot}.${port}` }),
-    plugins: [...(options.plugins ?? []), firstPortWatcher(firstAddress)],
+    plugins: [...options.plugins, firstPortWatcher(firstAddress)],
+  }
+}
+
+/**
+ * Tries the other ports of the seeds until the node is ready, because a reload can leave the first port free on every host.
+ * Only a `portCount` that the application has set says that those ports are its own.
+ */
+function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
+  return {
+    name: 'port-search',
+    setup({ node, host, hook }) {
+      let isReady = false
+      const search = async (): Promise<void> => {
+        for (let offset = 1; offset < portCount && !isReady && !node.isClosed; offset++) {
+          const addresses = seeds.map((seed) => formatHostPort(seed.host, seed.port + offset))
+          await node.join(addresses, { timeoutMs: SEARCH.timeoutMs })
+        }
+        if (!isReady && !node.isClosed) host.schedule(SEARCH.pauseMs, () => void search())
+      }
+      hook('start', () => {
+        void node.ready.then(() => (isReady = true))
+        void node.seedsTried.then(() => host.defer(() => void search()))
+      })
+      return {}
+    },
   }
 }
 

@@ -1,5 +1,6 @@
 import type { LayerEvent } from '../../../core/event.ts'
 import type { PeerId } from '../../../core/env.ts'
+import type { AddressEvent } from '../../../core/ports.ts'
 import type { Query } from './messages.ts'
 
 /** A member's status in Serf's member table. */
@@ -69,15 +70,9 @@ export interface LeaveDoneEvent extends LayerEvent {
   readonly type: 'leave-done'
 }
 
-/** The layer has started or stopped using the address of a member that it no longer lists. */
-export interface SerfAddressEvent extends LayerEvent {
-  readonly type: 'address-retained' | 'address-released'
-  readonly peer: PeerId
-}
-
 /** The events that the Serf layer emits. */
 export type SerfEvent =
-  | SerfAddressEvent
+  | AddressEvent
   | SerfMemberEvent
   | SerfUserEvent
   | EventsSkippedEvent

@@ -27,10 +27,14 @@ const RECENCY_RANGES = [
 ] as const
 /** The limit on members that are retried after they have been reaped. */
 const MAX_REAPED = 32
+/** A majority retries one of its reaped members in this many reconnect intervals, for this many reconnect timeouts. */
+const DORMANT = { intervals: 6, timeouts: 30 } as const
 
 /** A suspected, failed or reaped member. */
 interface LostMember extends Pick<MemberView, 'node' | 'peer' | 'meta'> {
   state: 'suspect' | 'failed' | 'reaped'
+  /** Since when a reaped member is no longer pinged. */
+  dormantAt?: number
   /** Whether a node of another cluster has answered at the member's address. */
   isAddressReused: boolean
 }
@@ -120,14 +124,18 @@ export class Reconnector {
   }
 
   /**
-   * Forgets the oldest reaped members, or all of them if this node is in the majority. It is enough that the smaller side
-   * of a partition keeps trying, and a cluster that has merely lost a few members for good becomes quiet again.
+   * Forgets the oldest reaped members, and stops pinging the others if this node is in the majority, so that a cluster that
+   * has merely lost a few members for good becomes quiet again. It still retries them rarely, because both sides of a
+   * partition can grow into a majority.
    */
   prune(): void {
-    for (const lost of this.#withState('reaped')) if (lost.isAddressReused) this.delete(lost.node)
-    const isMajority = this.#lost.size < Math.min(this.#membership.liveCount, MAX_REAPED)
-    const reaped = this.#withState('reaped')
-    for (const { node } of isMajority ? reaped : reaped.slice(0, -MAX_REAPED)) this.delete(node)
+    const now = this.#env.now()
+    const oldest = now - DORMANT.timeouts * this.#options.reconnectTimeoutMs
+    for (const { node, isAddressReused, dormantAt = now } of this.#withState('reaped'))
+      if (isAddressReused || dormantAt < oldest) this.delete(node)
+    const isMajority = this.#active().length < Math.min(this.#membership.liveCount, MAX_REAPED)
+    for (const { node } of this.#withState('reaped').slice(0, -MAX_REAPED)) this.delete(node)
+    if (isMajority) for (const lost of this.#withState('reaped')) lost.dormantAt ??= now
   }
 
   /**
@@ -136,10 +144,17 @@ export class Reconnector {
    */
   onReconnectTimer(): void {
     this.#env.setTimer(this.#options.reconnectIntervalMs, this.#timers.reconnect, 0)
-    const failed = [...this.#lost.values()].filter(({ state }) => state !== 'suspect')
-    if (failed.length === 0 || this.#isStopped) return
-    const chosen = failed[randomInt(this.#random, failed.length)] as LostMember
-    if (randomFloat(this.#random) * this.#membership.liveCount < failed.length) this.#pull(chosen.peer)
+    const failed = this.#active().filter(({ state }) => state !== 'suspect')
+    const dormant = this.#withState('reaped').filter(({ dormantAt }) => dormantAt !== undefined)
+    this.#retryOne(failed, failed.length)
+    this.#retryOne(dormant, 1 / DORMANT.intervals)
+  }
+
+  /** @param attempts - How many attempts the whole cluster makes, on average. */
+  #retryOne(candidates: readonly LostMember[], attempts: number): void {
+    if (candidates.length === 0 || this.#isStopped) return
+    const chosen = candidates[randomInt(this.#random, candidates.length)] as LostMember
+    if (randomFloat(this.#random) * this.#membership.liveCount < attempts) this.#pull(chosen.peer)
   }
 
   /** Runs one round of pings. */
@@ -147,11 +162,12 @@ export class Reconnector {
     const { health, liveCount } = this.#membership
     const isUrgent = this.#quickRounds > 0 || health >= CUT_OFF_HEALTH
     this.#pingTimer = 0
-    this.#quickRounds = this.#lost.size === 0 ? 0 : Math.max(0, this.#quickRounds - 1)
-    if (this.#lost.size === 0 || this.#isStopped) return
+    const active = this.#active()
+    this.#quickRounds = active.length === 0 ? 0 : Math.max(0, this.#quickRounds - 1)
+    if (active.length === 0 || this.#isStopped) return
     this.#schedulePings(this.#quickRounds > 0 ? QUICK_FRACTION : 1)
     if (!isUrgent && randomFloat(this.#random) * liveCount >= PINGERS) return
-    const candidates = [...this.#lost.values()].filter(({ isAddressReused }) => !isAddressReused).reverse()
+    const candidates = active.filter(({ isAddressReused }) => !isAddressReused).reverse()
     for (const [start, end] of RECENCY_RANGES) {
       const count = Math.min(end, candidates.length) - start
       if (count <= 0) return
@@ -196,18 +212,25 @@ export class Reconnector {
 
   /**
    * Returns whether a member list includes a process that this node knows. Restarted members count too, by name and
-   * address, if the list has two of them or no other live member.
+   * address, if the list has two of them, or if one that has not been reaped is its only live member. Dormant
+   * members do not, because their machines have had time to become another cluster.
    */
   #isSameCluster(theirs: readonly MemberView[]): boolean {
     let restarted = 0
+    let hasUnreaped = false
     for (const member of theirs) {
       const entry = this.#members.get(member.node)
       const known = entry ?? this.#lost.get(member.node)
       if (known?.peer !== member.peer || entry?.status === 'left' || !isLive(member)) continue
       if (this.#instanceOf(known.meta) === this.#instanceOf(member.meta)) return true
-      if (entry !== undefined) restarted++
+      if (this.#lost.get(member.node)?.dormantAt === undefined) restarted++
+      hasUnreaped ||= entry !== undefined
     }
-    return restarted > 0 && restarted >= Math.min(2, theirs.filter(isLive).length)
+    return restarted >= 2 || (hasUnreaped && theirs.filter(isLive).length === 1)
+  }
+
+  #active(): LostMember[] {
+    return [...this.#lost.values()].filter(({ dormantAt }) => dormantAt === undefined)
   }
 
   #withState(state: LostMember['state']): LostMember[] {

@@ -129,6 +129,12 @@ export class Admission implements AdmissionRules {
     return undefined
   }
 
+  /** Reports no member to others until it has answered again. */
+  forgetProofs(): void {
+    this.#proven.length = 0
+    this.#advanceRestriction(this.#restrict())
+  }
+
   /** Runs one protocol period. */
   onPeriod(): void {
     this.#period++
@@ -159,10 +165,15 @@ export class Admission implements AdmissionRules {
     this.#isAuditWanted = false
     this.#nextAuditAt = this.#period + AUDIT.pausePeriods
     if (!isFailing && gone <= Math.max(MAX_GONE, table.live)) return
-    this.#unproven = new Map()
+    this.#restrict()
+    emit(this.#context, { type: 'admission-restricted' })
+  }
+
+  #restrict(): Map<string, Attempts> {
+    const { table } = this.#context
     this.#restrictedUntil = this.#period + QUIET_PERIODS
     for (const row of table.rows()) if (!this.isProven(row)) this.#owner.stopGossip(table.node(row))
-    emit(this.#context, { type: 'admission-restricted' })
+    return (this.#unproven = new Map())
   }
 
   /** Challenges the unproven members that are due, and removes those that have used up their attempts or are gone. */

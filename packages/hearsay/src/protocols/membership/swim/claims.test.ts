@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest'
 import { cluster, NOTHING, sentWithTag } from '../../../../../../test/support/swim-fixture.ts'
+import { AddressBook } from '../../../core/address-book.ts'
 import type { PeerId } from '../../../core/env.ts'
-import type { MemberView } from '../../../core/ports.ts'
+import type { AddressEvent, MemberView } from '../../../core/ports.ts'
 import { SWIM_TAGS } from './messages.ts'
 import { SERF_VERSIONS } from './versions.ts'
 
@@ -43,4 +44,34 @@ it('lets a member that is listed as left refute that when it sends a ping', () =
   env.takeSent()
   swim.onMessage(peer, { tag: SWIM_TAGS.ping, sequence: 1, node: swim.node, source: peer, sourceNode: 'a' })
   expect(env.takeSent()[0]).toMatchObject({ to: peer, message: { tag: SWIM_TAGS.dead, node: 'a', incarnation: 1 } })
+})
+
+it('notifies a rejected claimant at its own address, however many addresses have been seen since', () => {
+  const { swim, env } = cluster(3, { deadNodeReclaimMs: 1 })
+  const book = new AddressBook(4)
+  const intern = (port: number): PeerId => book.internText('10.0.0.1', port) as PeerId
+  const applyPins = (): void => {
+    for (const { type, peer } of env.takeEvents() as AddressEvent[])
+      if (type === 'address-retained') book.pin(peer)
+      else if (type === 'address-released') book.unpin(peer)
+  }
+  for (let port = 0; port < 4; port++) book.pin(intern(port))
+  const peer = intern(7946)
+  swim.onMessage(peer, {
+    tag: SWIM_TAGS.alive,
+    incarnation: 1,
+    node: 'a',
+    peer,
+    meta: NOTHING,
+    versions: SERF_VERSIONS,
+  })
+  applyPins()
+  for (let port = 10; port < 20; port++) intern(port)
+  swim.onMessage(2 as PeerId, { tag: SWIM_TAGS.dead, incarnation: 1, node: 'a', from: 'b' })
+  env.advance(swim, 5)
+  const notices = sentWithTag(env.takeSent(), SWIM_TAGS.dead).filter(({ to }) => to > 3)
+  expect(notices.map(({ to }) => book.describe(to))).toEqual(['10.0.0.1:7946'])
+  applyPins()
+  for (let port = 20; port < 30; port++) intern(port)
+  expect(book.describe(peer)).not.toBe('10.0.0.1:7946')
 })

@@ -16,6 +16,7 @@ import { areInvalidVersions } from './versions.ts'
 /** The destination of broadcasts. Only the newest message for each name stays queued. */
 export interface BroadcastSink {
   broadcast(message: Message, lane: Lane, name?: string, onSent?: () => void): void
+  cancel(name: string): void
 }
 
 /**
@@ -146,6 +147,7 @@ export class StateRules {
     if (row === selfRow && !leaving) return this.#refute(dead.incarnation, dead.from)
     if (dead.from !== dead.node) this.#context.onDetection?.({ type: 'verdict', node: dead.node, from: dead.from })
     if (isGossiped) this.#gossip.broadcast(dead, 0, dead.node)
+    else this.#gossip.cancel(dead.node)
     table.setIncarnation(row, dead.incarnation)
     table.setState(row, dead.from === dead.node ? 'left' : 'dead', env.now())
     if (this.#claimants?.has(dead.node)) env.setTimer(this.#context.options.deadNodeReclaimMs + 1, TIMER.reclaim, row)
@@ -157,7 +159,9 @@ export class StateRules {
     const { table } = this.#context
     const claimant = this.#claimants?.get(table.node(row))?.peer
     this.#claimants?.delete(table.node(row))
-    if (claimant !== undefined && this.#canReclaimName(row)) this.#notifier.notifyClaimant(row, claimant)
+    if (claimant === undefined) return
+    if (this.#canReclaimName(row)) this.#notifier.notifyClaimant(row, claimant)
+    emit(this.#context, { type: 'address-released', peer: claimant })
   }
 
   /**
@@ -211,7 +215,13 @@ export class StateRules {
     if (peer === claim.peer) return
     // two nodes that each take the other for the holder would otherwise pass two claims back and forth for ever
     const mustNotify = table.isLive(row) && env.now() - notifiedAt >= options.probeIntervalMs
-    this.#claimants.set(claim.node, { peer: claim.peer, notifiedAt: mustNotify ? env.now() : notifiedAt })
+    const evicted = this.#claimants.set(claim.node, {
+      peer: claim.peer,
+      notifiedAt: mustNotify ? env.now() : notifiedAt,
+    })
+    const released = peer ?? evicted?.peer
+    emit(this.#context, { type: 'address-retained', peer: claim.peer })
+    if (released !== undefined) emit(this.#context, { type: 'address-released', peer: released })
     if (mustNotify) this.#notifier.notify(row, claim)
   }
 

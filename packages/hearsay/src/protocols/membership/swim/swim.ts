@@ -290,6 +290,11 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#gossip.sendTo(to, message)
   }
 
+  /** Call after a pause so long that the others may have forgotten members that this node still takes for alive. */
+  doubtMembers(): void {
+    this.#admission?.forgetProofs()
+  }
+
   /** Adds a member, unless it is known, without gossiping it. For simulated clusters in which all nodes do the same. */
   introduce(member: Alive): void {
     this.#rules.introduce(member)
