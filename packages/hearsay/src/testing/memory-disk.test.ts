@@ -47,6 +47,24 @@ describe('MemoryDisk', () => {
     expect(textOf(disk, '/data/a')).toBe('abc')
   })
 
+  it('refuses writes and commits while it fails, but not reads', async () => {
+    const disk = new MemoryDisk()
+    const { files, openStorage } = disk.mount()
+    const failures: Error[] = []
+    const storage = await openStorage('db', (error) => failures.push(error))
+    await append(files, '/log', 'a', true)
+    const repair = disk.fail()
+    await expect(append(files, '/log', 'b', false)).rejects.toMatchObject({ code: 'EIO' })
+    await expect((await files.open('/log', 'r')).sync()).rejects.toMatchObject({ code: 'EIO' })
+    storage.write([['a', Uint8Array.of(1)]], () => expect.unreachable())
+    await storage.close?.()
+    expect(failures).toMatchObject([{ code: 'ERR_FILE' }])
+    expect(files.readFileSync('/log')).toHaveLength(1)
+    repair()
+    await append(files, '/log', 'c', true)
+    expect(textOf(disk, '/log')).toBe('ac')
+  })
+
   it('loses unsynced data and renames in a power cut', async () => {
     const disk = new MemoryDisk()
     const { files } = disk.mount()

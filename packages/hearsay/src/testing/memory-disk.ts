@@ -78,6 +78,19 @@ export class MemoryDisk {
   }
 
   /**
+   * Makes the disk fail, so that writing or syncing a file fails with `EIO`, and a durable store with `ERR_FILE`. Reads
+   * still work.
+   *
+   * @returns A function that repairs the disk.
+   */
+  fail(): Undo {
+    this.#volume.isFailing = true
+    return () => {
+      this.#volume.isFailing = false
+    }
+  }
+
+  /**
    * Returns a new disk with the current files and the committed records of each durable store, like a snapshot of a
    * volume. The disk may be in use.
    *
@@ -132,6 +145,7 @@ interface StorageFolder {
 /** The contents of a disk. */
 class Volume {
   capacityBytes = CAPACITY_BYTES
+  isFailing = false
   files = new Map<string, File>()
   /** The directory entries that survive a power cut. */
   readonly syncedFiles = new Map<string, File>()
@@ -152,6 +166,18 @@ class Volume {
 
   get freeBytes(): number {
     return Math.max(0, this.capacityBytes - this.usedBytes)
+  }
+
+  /** Returns the error of a write that needs `growth` more bytes, if it fails. */
+  writeError(growth: number): Error | undefined {
+    if (this.isFailing) return errno('EIO', 'i/o error')
+    return growth > 0 && growth > this.freeBytes ? errno('ENOSPC', 'no space left on device') : undefined
+  }
+
+  /** Throws if a write that needs `growth` more bytes fails. */
+  assertWritable(growth: number): void {
+    const error = this.writeError(growth)
+    if (error !== undefined) throw error
   }
 
   create(name: string): File {
@@ -343,7 +369,8 @@ class Mount implements FileSystem {
     const volume = this.#volume
     const folder = volume.folders.get(absolute(path)) ?? { storage: undefined, bytes: 0, lockedBy: undefined }
     if (folder.lockedBy !== undefined) throw new HearsayError('ERR_BUSY', `${path} is in use by another store`)
-    if (volume.freeBytes === 0) throw fileError(diskFull(), path)
+    const failure = volume.writeError(1)
+    if (failure !== undefined) throw fileError(failure, path)
     volume.folders.set(absolute(path), folder)
     folder.lockedBy = this
     return new FolderStorage(volume, folder, (error) => onFailure(fileError(error, path)))
@@ -367,15 +394,17 @@ class Mount implements FileSystem {
     return {
       read: (buffer, position) => use(flags === 'r' || flags.endsWith('+'), () => file.read(buffer, position)),
       write: (bytes, position) =>
-        use(flags !== 'r', ({ freeBytes }) => {
+        use(flags !== 'r', (volume) => {
           const at = flags === 'a' ? file.size : (position ?? next)
-          if (file.growth(at, bytes.length) > freeBytes) throw diskFull()
+          volume.assertWritable(file.growth(at, bytes.length))
           file.write(bytes, at)
           next = at + bytes.length
         }),
       truncate: (size) => use(flags !== 'r', () => file.truncate(size)),
       sync: () =>
-        use(true, ({ files, syncedFiles }) => {
+        use(true, (volume) => {
+          const { files, syncedFiles } = volume
+          volume.assertWritable(0)
           file.sync()
           // As on ext4, syncing a new file also makes its name durable.
           if (files.get(name) === file && ![...syncedFiles.values()].includes(file)) syncedFiles.set(name, file)
@@ -437,8 +466,9 @@ class FolderStorage extends MemoryStorage implements ClosableStorage {
 
   #commit(undo: readonly StorageWrite[], growth: number, onDurable: () => void): void {
     if (this.#hasFailed || this.#folder.storage !== this || this.#folder.lockedBy === undefined) return
-    this.#hasFailed = growth > 0 && growth > this.#volume.freeBytes
-    if (this.#hasFailed) return this.#onFailure(diskFull())
+    const error = this.#volume.writeError(growth)
+    this.#hasFailed = error !== undefined
+    if (error !== undefined) return this.#onFailure(error)
     this.#undoLog.delete(undo)
     this.#folder.bytes += growth
     onDurable()
@@ -465,8 +495,4 @@ function attempt<T>(action: () => T): Promise<T> {
 
 function errno(code: string, message: string): Error {
   return Object.assign(new Error(`${code}: ${message}`), { code })
-}
-
-function diskFull(): Error {
-  return errno('ENOSPC', 'no space left on device')
 }

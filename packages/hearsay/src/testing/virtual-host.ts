@@ -1,13 +1,16 @@
 import { HearsayError } from '../base/errors.ts'
 import { Fifo } from '../base/fifo.ts'
 import { TimerHeap } from '../base/timer-heap.ts'
+import { decodeUtf8 } from '../base/utf8.ts'
 import type { AddressBook } from '../core/address-book.ts'
 import type { Env, PeerId, TimerId } from '../core/env.ts'
 import type { LagEvent, LayerEvent } from '../core/event.ts'
 import type { Layer } from '../core/layer.ts'
+import { parseAddressLines } from '../host/address-lines.ts'
 import type { FileSystem } from '../host/file-system.ts'
 import type { ClosableStorage, HostCrypto, NodeHost, TimerTarget } from '../host/host.ts'
 import type { Network, NetworkListener, Socket, SocketListener } from '../host/network.ts'
+import type { SeedSource } from '../host/seed-source.ts'
 import type { Simulation } from '../sim/index.ts'
 import type { DiskMount } from './memory-disk.ts'
 import { VirtualCrypto } from './virtual-crypto.ts'
@@ -222,9 +225,12 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
     this.#timers.cancel(timer)
   }
 
-  seedSource(seed: string): undefined {
+  seedSource(seed: string, defaultPort: number): SeedSource | undefined {
     if (!/^(?:srv|mdns|file|exec):(?!\d+$)/.test(seed)) return undefined
-    throw new HearsayError('ERR_UNSUPPORTED', `a virtual network cannot look up "${seed}"; join a node by its name`)
+    if (!seed.startsWith('file:'))
+      throw new HearsayError('ERR_UNSUPPORTED', `a virtual network cannot look up "${seed}"; join a node by its name`)
+    const read = (): string => decodeUtf8(this.files.readFileSync(seed.slice('file:'.length)))
+    return { text: seed, find: () => new Promise((resolve) => resolve(parseAddressLines(read(), defaultPort))) }
   }
 
   stop(): Promise<void> {

@@ -180,6 +180,17 @@ describe('VirtualNetwork', () => {
     expect(b.stats().bytesSent).toBeLessThan(20_000)
   })
 
+  it('reads `file:` seeds from the disk of the machine, again at each attempt', async () => {
+    const net = virtualNetwork()
+    const a = await net.createNode({ name: 'a' })
+    const b = await net.createNode({ name: 'b', join: 'file:/seeds' })
+    await net.advance(5000)
+    expect(b.members()).toHaveLength(1)
+    net.disk(b).writeFile('/seeds', `# the first node\n${a.address}\n`)
+    await net.settle(b.ready)
+    expect(b.members()).toHaveLength(2)
+  })
+
   it('produces the same run for the same seed', async () => {
     const hashes = new Set<string>()
     for (let i = 0; i < 2; i++) {

@@ -1,7 +1,7 @@
 import type { HostPort } from '../../base/address.ts'
 import { splitCommand } from '../programs/split-command.ts'
 import { runProgram } from '../programs/run-program.ts'
-import { parseAddressLines } from './address-lines.ts'
+import { parseAddressLines } from '../../host/address-lines.ts'
 import { discoveryError } from './discovery-error.ts'
 import type { SeedSource } from '../../host/seed-source.ts'
 

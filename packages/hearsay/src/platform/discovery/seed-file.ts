@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises'
 import type { HostPort } from '../../base/address.ts'
-import { parseAddressLines } from './address-lines.ts'
+import { parseAddressLines } from '../../host/address-lines.ts'
 import { discoveryError } from './discovery-error.ts'
 import type { SeedSource } from '../../host/seed-source.ts'
 
