@@ -39,6 +39,7 @@ export type HearsayErrorCode =
   | 'ERR_OUTCOME_UNKNOWN'
   | 'ERR_PORT_IN_USE'
   | 'ERR_READ_ONLY_PARTITION'
+  | 'ERR_NO_QUORUM'
   | 'ERR_STORE_FULL'
   | 'ERR_TAGS_TOO_LARGE'
   | 'ERR_TIMEOUT'

@@ -121,6 +121,14 @@ export interface Peers extends PeerSampler {
   peerOf(name: string): PeerId | undefined
 }
 
+/** A right that a majority of the voters grants for a short time. Of any two holders, at least one knows of the other. */
+export interface QuorumLease {
+  /** 0 while this node has no lease. After each interruption, it is a new number. */
+  readonly term: number
+  /** Whether this node has a lease, and no other member may serve under one unless this node lists it as live. */
+  readonly knowsAllHolders: boolean
+}
+
 /** Where a member runs, from its `region` and `zone` options. A part that is not set is the empty string. */
 export interface MemberLocation {
   readonly region: string

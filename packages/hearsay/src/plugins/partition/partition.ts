@@ -1,4 +1,5 @@
 import type { PeerId } from '../../core/env.ts'
+import type { QuorumLease } from '../../core/ports.ts'
 import type { Drain } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type * as guard from '../../protocols/guard/index.ts'
@@ -26,6 +27,7 @@ export class Partition {
   readonly #context: PluginContext<PartitionEvent>
   readonly #guard: PartitionGuard
   readonly #repairs: DataRepair[] = []
+  readonly #leaseListeners: (() => void)[] = []
   #sourceView: guard.PartitionView | undefined
   #view: PartitionView = { quorumStatus: 'forming', members: 0, missing: [], brokenLinks: [] }
 
@@ -34,10 +36,18 @@ export class Partition {
     this.#context = context
     const settings = { ...options, policy: typeof policy === 'function' ? () => policy(this.view) : policy }
     const progress = (): guard.RepairProgress => totalProgress(this.#repairs)
+    const { host, membership, node } = context
     const mounted = context.mount(
       PARTITION_PROTOCOL,
-      (env, peers) => new PartitionGuard(env, peers, settings, progress, context.membership.addresses),
+      (env, peers) =>
+        new PartitionGuard(env, peers, settings, progress, membership.addresses, {
+          instance: Number.parseInt(node.instance, 16),
+          elapsed: () => host.elapsed(),
+          wallClock: () => host.wallClock(),
+          liveInstances: () => new Set(peers.neighbors.map((peer) => peers.instanceOf(peer))),
+        }),
     )
+    mounted.on('lease', () => this.#leaseListeners.forEach((listener) => listener()))
     this.#guard = mounted.layer
     mounted.on('partition', ({ view }) => context.emit({ type: 'partition', view: this.#namedView(view) }))
     mounted.on('link-broken', ({ link, isBroken }) => {
@@ -94,6 +104,17 @@ export class Partition {
   /** @internal Adds data that healing repairs and verifies. Each plugin with replicated data calls it once. */
   healWith(repair: DataRepair): void {
     this.#repairs.push(repair)
+  }
+
+  /** @internal Returns this node's lease, and calls a listener when it changes. Only the ring plugin uses it. */
+  watchLease(listener: () => void): QuorumLease {
+    this.#leaseListeners.push(listener)
+    return this.#guard.lease
+  }
+
+  /** @internal Starts to ask for the lease, or gives it up. */
+  setLeaseWanted(isWanted: boolean): void {
+    this.#context.run(() => this.#guard.setLeaseWanted(isWanted))
   }
 
   /** Hands this node's vote over. When the time is up, it still announces that it has left. */

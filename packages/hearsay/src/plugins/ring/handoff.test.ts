@@ -181,9 +181,13 @@ describe('ring: handoff', () => {
   it.each(Object.entries(broken))('delays only the affected key if %s', async (_, [side, hook, fault]) => {
     const cluster = new CounterRing()
     const { net } = cluster
+    let isBroken = true
+    let repair = (): void => {}
+    const repaired = new Promise<void>((resolve) => (repair = () => resolve(void (isBroken = false))))
+    const fail = (): unknown => (fault === never && hook === 'set' ? repaired : fault())
     const faulty = (counts: Map<string, number>): object => ({
       state: hooks(counts, {
-        [hook]: (key: string, count: number) => (key === 'bad' ? fault() : counts[hook](key, count)),
+        [hook]: (key: string, count: number) => (key === 'bad' && isBroken ? fail() : counts[hook](key, count)),
       }),
     })
     const a = await cluster.add('a', side === 'old' ? faulty : {})
@@ -196,11 +200,14 @@ describe('ring: handoff', () => {
     expect(await cluster.increment(b, keys)).toEqual(keys.map(() => 2))
     expect(net.now - startedAt).toBeLessThan(600)
 
-    await cluster.increment(b, ['bad'])
-    expect(net.now - startedAt).toBeGreaterThan(10_000)
-    expect(net.now - startedAt).toBeLessThan(10_700)
+    expect(await cluster.codeOf(b.ring.request('bad', undefined, { timeoutMs: 10_700 }))).toBe('ERR_TIMEOUT')
     expect(b.warnings).toContain('ERR_HANDOFF_TIMEOUT')
+    expect(b.node.findings()).toMatchObject([{ code: 'ERR_HANDOFF_TIMEOUT' }])
     expect([a.ring.owns('bad'), a.counts.get('bad')]).toEqual([false, 1]) // not acknowledged, so not deleted
+
+    repair()
+    expect(await cluster.increment(b, ['bad'])).toEqual([2])
+    expect(b.node.findings()).toEqual([])
   })
 
   it('fails a handler that hangs, so that the state of its key still moves', async () => {
@@ -472,31 +479,28 @@ describe('ring: handoff', () => {
     expect(hold?.signal.aborted).toBe(true)
   })
 
-  it('tells a slow set that its key is being served, and warns if it writes anyway', async () => {
-    for (const obeys of [true, false]) {
-      const cluster = new CounterRing()
-      const a = await cluster.add('a')
-      const b = await cluster.add('b', (counts) => ({
-        weight: 0,
-        merge: (local) => local,
-        state: hooks(counts, {
-          async set(key, count, { signal }) {
-            if (counts.has(key)) return
-            await cluster.net.sleep(15_000)
-            if (obeys) signal.throwIfAborted()
-            counts.set(key, count)
-          },
-        }),
-      }))
-      a.counts.set('key', 41)
-      b.ring.setWeight(1)
-      a.ring.setWeight(0)
-      await cluster.increment(b, ['key'])
-      await cluster.net.advance(10_000)
-      expect([b.counts.get('key'), b.warnings.includes('ERR_HANDOFF_CONFLICT')]).toEqual(
-        obeys ? [1, false] : [41, true],
-      )
-    }
+  it.each(['set', 'delete'] as const)('serves no key before a %s that ignores its timeout has ended', async (hook) => {
+    const cluster = new CounterRing()
+    const signals: (AbortSignal | undefined)[] = []
+    const slowOnce = (counts: Map<string, number>): object => ({
+      state: hooks(counts, {
+        async [hook](key: string, count: number, context?: { signal: AbortSignal }) {
+          if (signals.push(context?.signal) === 1) await cluster.net.sleep(15_000)
+          counts[hook](key, count)
+        },
+      }),
+    })
+    const a = await cluster.add('a', slowOnce)
+    const b = await cluster.add('b', (counts) => ({ weight: 0, ...slowOnce(counts) }))
+    a.counts.set('key', 41)
+    b.ring.setWeight(1)
+    a.ring.setWeight(0)
+    expect(await cluster.increment(b, ['key'])).toEqual([42])
+    a.ring.setWeight(1)
+    b.ring.setWeight(0)
+    await cluster.net.advance(10_000)
+    expect(await cluster.increment(a, ['key'])).toEqual([43])
+    expect(signals[0]?.aborted).toBe(hook === 'set' ? true : undefined)
   })
 
   it('neither repeats nor times out hooks that take turns, and does not warn about a slow leave', async () => {

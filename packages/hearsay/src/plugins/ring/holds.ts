@@ -5,7 +5,7 @@ export interface Hold {
   readonly isEvictable: boolean
   /** Calling it again has no effect. */
   readonly release: () => void
-  /** Called if the key moves although the hold has not been released. */
+  /** Called if the key is lost although the hold has not been released. */
   onEvict?: (error: HearsayError) => void
 }
 
@@ -21,6 +21,10 @@ export class Holds {
 
   has(key: string): boolean {
     return this.#byKey.has(key)
+  }
+
+  get size(): number {
+    return this.#byKey.size
   }
 
   keys(): Iterable<string> {
@@ -39,6 +43,11 @@ export class Holds {
     }
     this.#byKey.set(key, holds.add(hold))
     return hold
+  }
+
+  /** Tells all work to stop. Each key stays held until its work has done so. */
+  abortAll(error: HearsayError): void {
+    for (const hold of [...this.#byKey.values()].flatMap((holds) => [...holds])) hold.onEvict?.(error)
   }
 
   evict(key: string, error: HearsayError): void {

@@ -20,6 +20,8 @@ import { METHODS, REPLIES } from './wire.ts'
 
 export type * from './api.ts'
 
+const OVERDUE_ADVICE = 'check the link to that member and its warnings, or stop it'
+
 /**
  * Divides keys among members, routes requests to their owners, and moves their state when owners change. It adds
  * `node.ring()`. Keys are placed by rendezvous hashing (Thaler and Ravishankar, 1998), for the purpose of Uber's Ringpop.
@@ -44,6 +46,8 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       const rings = new Map<string, OpenRing>()
       const run = <T>(action: () => T): T => context.run(action)
       let isLeaving = false
+      /** Set if the node closes while work runs. Peers then get no consent, and wait as after a crash. */
+      let isAbandoned = false
 
       const serve = (
         method: string,
@@ -69,14 +73,32 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       mounted.on('progress', ({ ring: name }) => rings.get(name)?.onProgress())
       mounted.on('flush-due', ({ ring: name }) => rings.get(name)?.flush())
       mounted.on('load', ({ ring: name, member, load }) => rings.get(name)?.balancer?.onLoad(member, load))
-      mounted.on('timeout', ({ ring: name, peer, shards }) => {
+      mounted.on('overdue', ({ ring: name }) => {
+        const open = rings.get(name)
+        if (open === undefined || open.context.ownership.self.weight === 0) return
+        open.context.counters.handoffTimeouts++
+        open.context.warn('ERR_HANDOFF_TIMEOUT', `${describeOverdue(open)}: ${OVERDUE_ADVICE}`)
+      })
+      mounted.on('timeout', ({ ring: name, peer }) => {
         const open = rings.get(name)?.context
         if (open === undefined || open.ownership.self.weight === 0) return
-        const problem = shards === 0 ? 'has not confirmed a change' : `has not handed over ${shards} shard(s)`
-        const effect = `after ${open.settings.handoffTimeoutMs} ms, this node serves its new keys without waiting`
+        const problem = `${nameOf(context, peer)} left the ring, and may have handed keys to a member that has not appeared`
         open.counters.handoffTimeouts++
-        open.warn('ERR_HANDOFF_TIMEOUT', `${nameOf(context, peer)} ${problem}: ${effect}`)
+        open.warn('ERR_HANDOFF_TIMEOUT', `${problem} within ${open.settings.handoffTimeoutMs} ms`)
       })
+      context.diagnose(() =>
+        [...rings.values()]
+          .filter(({ context: { ownership } }) => ownership.awaited.some(({ isOverdue }) => isOverdue))
+          .map((open) => ({
+            code: 'ERR_HANDOFF_TIMEOUT',
+            message: `ring "${open.name}": ${describeOverdue(open)}`,
+            advice: OVERDUE_ADVICE,
+          })),
+      )
+      const lease = quorum?.watchLease(() => rings.forEach((open) => open.onLease()))
+      const updateLease = (): void => {
+        if (!isAbandoned) quorum?.setLeaseWanted([...rings.values()].some((open) => open.needsLease))
+      }
       const updateWeights = (): void => rings.forEach((open) => open.updateWeight())
       context.membership.swim.on('member-updated', ({ member }) => member.node === node.name && updateWeights())
       context.onEvent(({ type }) => (type as string) === 'partition' && updateWeights())
@@ -92,6 +114,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
         async (drain) => void (await Promise.all([...rings.values()].map((open) => finish(open, drain)))),
       )
       context.hook('closing', () => {
+        isAbandoned = [...rings.values()].some((open) => open.isBusy)
         for (const open of rings.values()) open.stop()
       })
       context.stats(() => ({ rings: [...rings.values()].map((open) => open.stats()) }))
@@ -106,7 +129,9 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
             throw badOption(`ring "${name}" is already open on this node: reuse it, or close it first`)
           if (settings.requireQuorum && quorum === undefined)
             throw badOption('requireQuorum needs the node option "partition", such as { expected: 3 }')
-          const ownership = run(() => mounted.layer.open(name, 0, settings.handoffTimeoutMs))
+          const ownership = run(() =>
+            mounted.layer.open(name, 0, settings.handoffTimeoutMs, settings.requireQuorum ? lease : undefined),
+          )
           const counters = {
             requests: 0,
             failed: 0,
@@ -135,19 +160,27 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
                 Object.entries(settings.tags).every(([tag, value]) => node.tags[tag] === value) &&
                 (!settings.requireQuorum || quorum?.view.quorumStatus === 'majority'),
               sendLoad: (member, load) => run(() => mounted.layer.sendLoad(name, member, load)),
+              nameOf: (peer) => nameOf(context, peer),
+              updateLease,
               onClose() {
                 rings.delete(name)
-                run(() => mounted.layer.close(name))
+                if (!isAbandoned) run(() => mounted.layer.close(name))
+                updateLease()
               },
             },
           )
           rings.set(name, open)
+          open.updateWeight()
           void node.ready.then(() => rings.get(name) === open && run(() => ownership.onJoined()))
           return open as never
         },
       }
     },
   }
+}
+
+function describeOverdue(open: OpenRing): string {
+  return `${open.describeWait()} after ${open.context.settings.handoffTimeoutMs} ms, so the keys that this node has gained still wait`
 }
 
 /** Completes the handoff of a leaving node, and reports the keys that remain. */

@@ -1,5 +1,6 @@
 import { EventEmitter } from 'events'
 import { badOption, checkString, errorMessage, HearsayError } from '../../base/errors.ts'
+import type { PeerId } from '../../core/env.ts'
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import { DEFAULT_LEAVE_TIMEOUT_MS } from '../../node/leave.ts'
@@ -17,7 +18,7 @@ import { HandoffReceiver } from './handoff-receiver.ts'
 import { HandoffSender } from './handoff-sender.ts'
 import { Holds } from './holds.ts'
 import { checkCount, checkWeight } from './options.ts'
-import { RingServer } from './server.ts'
+import { leaseLost, RingServer } from './server.ts'
 import { Waiters, type WaitOptions } from '../shared/waiters.ts'
 import { checkKey, METHODS, writerFor } from './wire.ts'
 
@@ -31,6 +32,9 @@ export interface RingOwner {
   /** Returns whether the node's tags and quorum allow it to own keys. */
   isEligible(): boolean
   sendLoad(member: string, load: number): void
+  nameOf(peer: PeerId): string
+  /** Called when {@link OpenRing.needsLease} may have changed. */
+  updateLease(): void
   onClose(): void
 }
 
@@ -44,6 +48,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   /** Set while the keys to hand over are unknown, because the `keys` hook throws. */
   scanFailure: string | undefined
   readonly #owner: RingOwner
+  readonly #holds = new Holds((key) => this.#sender.enqueue(key))
   readonly #sender: HandoffSender
   readonly #client: RingClient
   readonly #waiters: Waiters
@@ -61,7 +66,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   constructor(context: RingContext, owner: RingOwner) {
     super()
     const { name, weight, balance } = context.settings
-    const holds = new Holds((key) => this.#sender.enqueue(key))
+    const holds = this.#holds
     this.name = name
     this.context = context
     this.#owner = owner
@@ -80,13 +85,23 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
         sendLoad: (member, load) => owner.sendLoad(member, load),
         offer: (member, shards) => this.#askToClaim(member, shards, true, { timeoutMs: balance.intervalMs }),
       })
-    this.updateWeight()
+  }
+
+  /** Whether work on a key is running. */
+  get isBusy(): boolean {
+    return this.#holds.size > 0
+  }
+
+  /** Whether the ring is exclusive, and this node may serve keys or is still working on some. */
+  get needsLease(): boolean {
+    const { settings, ownership } = this.context
+    return settings.requireQuorum && (ownership.self.weight > 0 || this.isBusy)
   }
 
   async ready(options: RequestOptions = {}): Promise<void> {
     const limits = checkLimits(options, DEFAULT_TIMEOUT_MS)
     if (await this.#waiters.wait(() => this.#isReady(), limits)) return
-    const cause = 'the node has not joined its cluster, or keys are still being handed to it'
+    const cause = this.describeWait()
     throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}" was not ready within ${limits.timeoutMs} ms: ${cause}`)
   }
 
@@ -205,6 +220,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     this.#waiters.close(error)
     this.server.waiters.close(error)
     this.#sender.close()
+    this.#holds.abortAll(error)
     this.balancer?.close()
     this.#owner.onClose()
   }
@@ -212,6 +228,26 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   updateWeight(): void {
     const { ownership, run } = this.context
     if (!this.#isClosed) run(() => ownership.setWeight(this.#owner.isEligible() && !this.#isLeaving ? this.#weight : 0))
+  }
+
+  /** Handles a change of the node's lease. */
+  onLease(): void {
+    const { settings, ownership, run } = this.context
+    if (settings.requireQuorum && run(() => ownership.onLease())) this.#holds.abortAll(leaseLost(this.name))
+  }
+
+  /** Says what keeps this node from serving all of its keys. */
+  describeWait(): string {
+    const { ownership } = this.context
+    const waits = ownership.awaited.slice(0, 3).map(({ peer, shards }) => {
+      const problem = shards === 0 ? 'has not confirmed a change' : `has not handed over ${shards} shard(s)`
+      return `${this.#owner.nameOf(peer)} ${problem}`
+    })
+    if (ownership.term === 0 && ownership.self.weight > 0)
+      waits.push('no majority of the voters grants this node a lease')
+    return (
+      waits.join(', ') || 'the node has not joined its cluster, or has not heard from every member that may hold keys'
+    )
   }
 
   /** Handles a call of `METHODS.claim`. Returns whether this node accepts the shards. */
@@ -231,6 +267,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   /** Resumes the work that waits for the ownership to change. */
   onProgress(): void {
     const { ownership } = this.context
+    this.#owner.updateLease()
     this.server.waiters.notify()
     this.#waiters.notify()
     if (!this.#isReadyDue || !this.#isReady() || this.#scanned !== ownership.placement || this.#isClosed) return

@@ -1,4 +1,4 @@
-import type { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from '../../base/errors.ts'
 import { encodeUtf8 } from '../../base/utf8.ts'
 import { shardOf } from '../../protocols/sharding/placement.ts'
 import type { ByteReader } from '../../protocols/state/encoding/byte-reader.ts'
@@ -86,13 +86,21 @@ export class RingServer {
     try {
       if (settings.handle === undefined) return reply(REPLIES.noHandler)
       const context = new HandlerContext(call)
+      const { term } = ownership
       const result = settings.handle(key, request, context)
       const response = isThenable(result) ? await untilEvicted(result, hold, context) : result
+      if (ownership.term !== term) throw leaseLost(settings.name)
       return reply(REPLIES.served, encode(settings.codec, response, 'response'))
     } finally {
       hold.release()
     }
   }
+}
+
+/** Returns the error for work that has outlasted the node's lease. */
+export function leaseLost(ring: string): HearsayError {
+  const problem = 'a majority of the voters did not renew its lease, because of a partition or a pause'
+  return new HearsayError('ERR_NO_QUORUM', `the owner stopped serving ring "${ring}" during this work: ${problem}`)
 }
 
 /** Returns the reply to a request. */

@@ -172,9 +172,9 @@ describe('singleton', () => {
 
   it('starts elsewhere after the timeout if a task ignores its signal', async () => {
     const { net, add } = createCluster()
-    const a = await add('a', { task: () => new Promise(() => {}) })
+    const a = await add('a', { task: () => new Promise(() => {}), handoffTimeoutMs: 3000 })
     await net.advance(1000)
-    const b = await add('b', { handoffTimeoutMs: 3000 })
+    const b = await add('b', { handoffTimeoutMs: 1000 }) // only the timeout of the owner counts
     await net.advance(1000)
     void a.job.close()
     expect(await net.until(() => b.job.isRunning, 3200)).toBeGreaterThanOrEqual(3000)

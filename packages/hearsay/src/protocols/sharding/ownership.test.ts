@@ -98,12 +98,14 @@ describe('ownership', () => {
   })
 
   it('remembers in a ring that it opens later which members are gone', () => {
-    const { layer, report } = createMember()
+    const { layer, sent, report } = createMember()
     report('member-joined', UNKNOWN)
     report('member-gone', UNKNOWN)
     const later = layer.open('later', 1, TIMEOUT_MS)
     later.onJoined()
-    for (const peer of [OLD, OTHER]) layer.onMessage(peer, { ...closedStatus('later', 1, 0), ...NEWCOMER })
+    later.flush([])
+    const status = { ...closedStatus('later', 1, sent.at(-1)?.version ?? 0), ...NEWCOMER }
+    for (const peer of [OLD, OTHER]) layer.onMessage(peer, status)
     expect(later.isReady).toBe(true)
   })
 

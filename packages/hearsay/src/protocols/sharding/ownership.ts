@@ -1,6 +1,6 @@
 import type { BoundedMap } from '../../base/bounded-map.ts'
 import type { Env, PeerId, TimerId } from '../../core/env.ts'
-import type { MemberLocation, Peers } from '../../core/ports.ts'
+import type { MemberLocation, Peers, QuorumLease } from '../../core/ports.ts'
 import { type Candidate, candidate, outranks, Placement } from './placement.ts'
 import {
   MAX_CLAIMS,
@@ -20,6 +20,7 @@ const REORDER_MS = 1000
 const MAX_GENERATION = 0xffff_ffff
 /** The number of changes of peers that a node remembers while it waits for confirmations. */
 const MAX_HISTORY = 1024
+const NOT_WAITING = { deadline: Number.POSITIVE_INFINITY, isOverdue: false } as const
 
 /** The other live members that speak the ring protocol. */
 export interface RingPeers extends Peers {
@@ -54,9 +55,9 @@ class Peer {
   missing: readonly MemberVersion[] = []
   /** The shards that the peer has yet to hand over. */
   held: ReadonlySet<number> = new Set()
-  /** When this node stops waiting for the peer. Infinite while it does not wait. */
+  /** When this node's wait for the peer is overdue. It keeps waiting. Infinite while it does not wait. */
   deadline = Number.POSITIVE_INFINITY
-  hasTimedOut = false
+  isOverdue = false
   /** When to ask for the peer's status. Infinite while there is no need. */
   pollAt = 0
   pollMs = MIN_POLL_MS
@@ -88,12 +89,17 @@ export class Ownership {
   readonly #context: RingContext
   readonly #timerKey: number
   readonly #timeoutMs: number
+  readonly #lease: QuorumLease | undefined
   readonly #peers = new Map<PeerId, Peer>()
   readonly #byInstance = new Map<number, Peer>()
   /** The members that were still missing when the peer that listed them left the ring. They may have its keys. */
   readonly #successors = new Map<PeerId, { missing: readonly MemberVersion[]; readonly deadline: number }>()
   #self: Candidate
   #version: number
+  /** The version at the last reset. A peer that answered an older one with a closed ring may have opened it since. */
+  #firstVersion: number
+  /** The term of the lease in which the confirmations were given. */
+  #term = 0
   #placement: Placement | undefined
   #isOpen = true
   #hasJoined = false
@@ -105,13 +111,23 @@ export class Ownership {
   #timer: TimerId = 0
   #timerAt = Number.POSITIVE_INFINITY
 
-  constructor(context: RingContext, ring: string, timerKey: number, weight: number, timeoutMs: number) {
+  /** @param lease - Makes the ownership exclusive: shards are served only under it. */
+  constructor(
+    context: RingContext,
+    ring: string,
+    timerKey: number,
+    weight: number,
+    timeoutMs: number,
+    lease?: QuorumLease,
+  ) {
+    this.#lease = lease
+    this.#term = this.term
     this.#context = context
     this.ring = ring
     this.#timerKey = timerKey
     this.#timeoutMs = timeoutMs
     this.#self = candidate(context.self, weight, context.peers.locationOf(context.env.self).zone)
-    this.#version = context.nextVersion()
+    this.#version = this.#firstVersion = context.nextVersion()
     for (const peer of context.peers.neighbors) this.#add(peer)
     this.#review()
   }
@@ -128,6 +144,22 @@ export class Ownership {
   /** Whether the node knows all members, and they know its weight and claims. */
   get isConfirmed(): boolean {
     return this.#isConfirmed
+  }
+
+  /** The current term of the lease, or 0 if there is none. It is always 1 in a ring that needs no lease. */
+  get term(): number {
+    return this.#lease?.term ?? 1
+  }
+
+  /** The peers that this node is waiting for, with the number of its shards that each still holds. */
+  get awaited(): { readonly peer: PeerId; readonly shards: number; readonly isOverdue: boolean }[] {
+    return [...this.#peers.values()]
+      .filter(({ deadline }) => deadline < Number.POSITIVE_INFINITY)
+      .map(({ id, held, isOverdue }) => ({
+        peer: id,
+        shards: [...held].filter((s) => this.isOwner(s)).length,
+        isOverdue,
+      }))
   }
 
   /** Whether the ring is closed, and has nothing more to send. */
@@ -148,6 +180,7 @@ export class Ownership {
   /** Returns whether this node may serve a shard now. */
   serves(shard: number): boolean {
     if (!this.isOwner(shard) || this.#holders.some(({ held }) => held.has(shard))) return false
+    if (this.#term === 0 || this.#term !== this.term) return false
     if (this.#isConfirmed) return true
     if (this.#history === undefined || this.#history.held.some((held) => held.has(shard))) return false
     const { own, rivals } = this.#history
@@ -188,8 +221,16 @@ export class Ownership {
   /** Starts again as a new member would, because peers may have declared this node failed and taken its shards. */
   reset(): void {
     this.#history = undefined
-    for (const peer of this.#peers.values()) if (peer.candidate === undefined) peer.version = 0 // it may be open by now
-    this.#announce({ ...this.#self, claims: new Map() })
+    this.#announce({ ...this.#self, claims: new Map() }, true)
+  }
+
+  /** Handles a change of the lease. Returns whether a term has ended, after which the work of that term must stop. */
+  onLease(): boolean {
+    const previous = this.#term
+    this.#term = this.term
+    if (this.#term === previous) this.#review()
+    else this.reset()
+    return previous > 0 && this.#term !== previous
   }
 
   /** Asks for a `flush-due` event within `delayMs`. */
@@ -208,9 +249,7 @@ export class Ownership {
    */
   flush(held: readonly number[]): void {
     const now = this.#context.env.now()
-    const members = [...this.#peers.values()].filter(
-      (peer) => peer.candidate !== undefined || (peer.version === 0 && !peer.hasTimedOut),
-    )
+    const members = [...this.#peers.values()].filter((peer) => peer.candidate !== undefined || peer.version === 0)
     for (const peer of this.#peers.values()) {
       const { candidate: rival } = peer
       const heldForPeer = rival === undefined ? [] : held.filter((shard) => outranks(rival, this.#self, shard))
@@ -265,14 +304,13 @@ export class Ownership {
     if (status.version < peer.version && now - peer.versionAt < REORDER_MS) return
     const held = new Set(status.held.filter((shard) => !this.serves(shard))) // service is never interrupted for a peer
     const isNew = status.version !== peer.version || status.isOpen !== (peer.candidate !== undefined)
-    if (isNew || held.size < peer.held.size) peer.deadline = Number.POSITIVE_INFINITY // progress restarts the timeout
+    if (isNew || held.size < peer.held.size) Object.assign(peer, NOT_WAITING) // progress restarts the timeout
     peer.isReplyDue ||= status.wantsReply || (isNew && (status.isOpen || peer.candidate !== undefined))
     peer.seen = status.seen
     for (const instance of status.left) this.#context.gone.set(instance, true)
-    if (status.isOpen) peer.missing = status.members
-    else this.#awaitSuccessors(peer, status.members)
+    if (!status.isOpen) this.#awaitSuccessors(peer, status.members)
+    peer.missing = status.isOpen ? status.members : status.members.filter(({ version }) => version === 0)
     peer.held = held
-    peer.hasTimedOut = false
     if (isNew) {
       peer.version = status.version
       peer.versionAt = now
@@ -285,19 +323,15 @@ export class Ownership {
   onTimer(): void {
     const { env } = this.#context
     this.#timerAt = Number.POSITIVE_INFINITY
-    const late = [...this.#peers.values()].filter(({ deadline }) => deadline <= env.now())
+    const late = [...this.#peers.values()].filter(({ deadline, isOverdue }) => !isOverdue && deadline <= env.now())
     const lateSuccessors = [...this.#successors].filter(([, { deadline }]) => deadline <= env.now())
     for (const [peer] of lateSuccessors) {
-      env.emit({ type: 'timeout', ring: this.ring, peer, shards: 0 })
+      env.emit({ type: 'timeout', ring: this.ring, peer })
       this.#successors.delete(peer)
     }
-    for (const peer of late) {
-      const shards = [...peer.held].filter((shard) => this.isOwner(shard)).length
-      env.emit({ type: 'timeout', ring: this.ring, peer: peer.id, shards })
-      peer.held = new Set()
-      peer.hasTimedOut = true
-    }
-    if (late.length + lateSuccessors.length > 0) this.#review()
+    for (const peer of late) peer.isOverdue = true
+    if (late.length > 0) env.emit({ type: 'overdue', ring: this.ring })
+    if (lateSuccessors.length > 0) this.#review()
     if (this.#isOpen) env.emit({ type: 'flush-due', ring: this.ring })
     else this.flush([])
   }
@@ -306,7 +340,7 @@ export class Ownership {
     const missing = [...peer.missing, ...listed].filter((member) => member.version > 0 && !this.#knows(member))
     const deadline = this.#context.env.now() + this.#timeoutMs
     peer.missing = []
-    if (missing.length > 0 && !peer.hasTimedOut) this.#successors.set(peer.id, { missing, deadline })
+    if (missing.length > 0) this.#successors.set(peer.id, { missing, deadline })
   }
 
   #add(id: PeerId): void {
@@ -328,12 +362,13 @@ export class Ownership {
     peer.candidate = next
   }
 
-  #announce(self: Candidate): void {
+  #announce(self: Candidate, isReset = false): void {
     this.#self = self
     this.#version = this.#context.nextVersion()
+    if (isReset) this.#firstVersion = this.#version
     this.#history?.own.push(self)
     this.#onPlacementChange()
-    for (const peer of this.#peers.values()) Object.assign(peer, { pollAt: 0, pollMs: MIN_POLL_MS, hasTimedOut: false })
+    for (const peer of this.#peers.values()) Object.assign(peer, { pollAt: 0, pollMs: MIN_POLL_MS })
     this.#review()
   }
 
@@ -354,18 +389,21 @@ export class Ownership {
       successors.missing = successors.missing.filter((member) => !this.#knows(member))
       if (successors.missing.length === 0) this.#successors.delete(id)
     }
-    this.#isConfirmed = this.#hasJoined && this.#successors.size === 0
+    const isExclusive = this.#lease === undefined || (this.#lease.knowsAllHolders && this.#term === this.term)
+    this.#isConfirmed = this.#hasJoined && this.#successors.size === 0 && (isExclusive || this.#self.weight === 0)
     for (const peer of this.#peers.values()) {
       if (peer.missing.length > 0) peer.missing = peer.missing.filter((member) => !this.#knows(member))
-      const hasConfirmed =
-        peer.version > 0 && (peer.candidate === undefined || (peer.seen === this.#version && peer.missing.length === 0))
+      const oldest = peer.candidate === undefined ? this.#firstVersion : this.#version
+      const hasConfirmed = peer.seen >= oldest && peer.seen <= this.#version && peer.missing.length === 0
       const isHolder = this.#ownsAny(peer.held)
-      const isAwaited = isHolder || !(hasConfirmed || peer.hasTimedOut)
       if (isHolder) holders.push(peer)
-      if (!hasConfirmed && !peer.hasTimedOut) this.#isConfirmed = false
-      peer.deadline = isAwaited ? Math.min(peer.deadline, env.now() + this.#timeoutMs) : Number.POSITIVE_INFINITY
-      if (hasConfirmed && !isHolder) Object.assign(peer, { pollAt: Number.POSITIVE_INFINITY, pollMs: MIN_POLL_MS })
-      else peer.pollAt = Math.min(peer.pollAt, env.now() + peer.pollMs)
+      if (!hasConfirmed) this.#isConfirmed = false
+      if (hasConfirmed && !isHolder)
+        Object.assign(peer, NOT_WAITING, { pollAt: Number.POSITIVE_INFINITY, pollMs: MIN_POLL_MS })
+      else {
+        peer.deadline = Math.min(peer.deadline, env.now() + this.#timeoutMs)
+        peer.pollAt = Math.min(peer.pollAt, env.now() + peer.pollMs)
+      }
     }
     this.#holders = holders
     if (this.#isConfirmed)
@@ -390,7 +428,8 @@ export class Ownership {
 
   #nextEventAt(): number {
     let at = Number.POSITIVE_INFINITY
-    for (const peer of this.#peers.values()) at = Math.min(at, peer.isReplyDue ? 0 : peer.pollAt, peer.deadline)
+    for (const peer of this.#peers.values())
+      at = Math.min(at, peer.isReplyDue ? 0 : peer.pollAt, peer.isOverdue ? at : peer.deadline)
     for (const { deadline } of this.#successors.values()) at = Math.min(at, deadline)
     return at
   }

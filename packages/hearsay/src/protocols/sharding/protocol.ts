@@ -59,8 +59,10 @@ export type RingEvent = { readonly ring: string } /** The set of shards that thi
   | { readonly type: 'progress' }
   /** The ring has messages to send: call its `flush`. */
   | { readonly type: 'flush-due' }
-  /** This node has stopped waiting for a peer: for its answer if `shards` is 0, and otherwise for that many shards. */
-  | { readonly type: 'timeout'; readonly peer: PeerId; readonly shards: number }
+  /** A live peer has made no progress for the timeout. This node keeps waiting for it. */
+  | { readonly type: 'overdue' }
+  /** This node has stopped waiting to hear of a member that only a departed peer had listed. */
+  | { readonly type: 'timeout'; readonly peer: PeerId }
   | { readonly type: 'load'; readonly member: string; readonly load: number }
 )
 

@@ -2,7 +2,7 @@ import { BoundedMap } from '../../base/bounded-map.ts'
 import type { Env, PeerId } from '../../core/env.ts'
 import type { LagEvent } from '../../core/event.ts'
 import type { Layer } from '../../core/layer.ts'
-import type { MemberGoneEvent, MemberJoinedEvent } from '../../core/ports.ts'
+import type { MemberGoneEvent, MemberJoinedEvent, QuorumLease } from '../../core/ports.ts'
 import { closedStatus, Ownership, type RingContext, type RingPeers } from './ownership.ts'
 import { MAX_LEFT, RING_TAGS, type RingEvent, type RingMessage } from './protocol.ts'
 
@@ -26,10 +26,10 @@ export class RingLayer implements Layer<RingMessage> {
     this.#maxPauseMs = maxPauseMs
   }
 
-  /** @param timeoutMs - How long to wait for a peer that makes no progress. */
-  open(name: string, weight: number, timeoutMs: number): Ownership {
+  /** @param timeoutMs - After how long without progress the wait for a peer is reported. */
+  open(name: string, weight: number, timeoutMs: number, lease?: QuorumLease): Ownership {
     this.#forget(name)
-    const ownership = new Ownership(this.#context, name, ++this.#lastTimerKey, weight, timeoutMs)
+    const ownership = new Ownership(this.#context, name, ++this.#lastTimerKey, weight, timeoutMs, lease)
     this.#byName.set(name, ownership)
     this.#byTimerKey.set(this.#lastTimerKey, ownership)
     return ownership

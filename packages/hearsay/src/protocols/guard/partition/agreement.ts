@@ -66,6 +66,14 @@ export class ConfigurationAgreement {
     return [this.#agreed, ...this.#proposed.values()].every((proposal) => this.#isMajorityOf(proposal, present))
   }
 
+  /** Like {@link isMajority}, but a crashed member always counts, because the leases that it granted outlive it. */
+  isStrictMajority(voters: ReadonlySet<InstanceId>): boolean {
+    return [this.#agreed, ...this.#proposed.values()].every(({ members }) => {
+      const counted = members.filter((id) => !this.#instances.hasLeft(id))
+      return 2 * counted.filter((id) => voters.has(id)).length > counted.length
+    })
+  }
+
   /** Merges configurations received from a peer. Returns whether there was room for all of them. */
   learn(agreed: Configuration, proposed: readonly Configuration[]): boolean {
     if (agreed.number > this.#agreed.number) this.#agree(agreed)

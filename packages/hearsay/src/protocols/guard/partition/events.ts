@@ -93,6 +93,11 @@ export interface DepartedEvent extends LayerEvent {
   readonly type: 'departed'
 }
 
+/** Emitted when this node's lease begins or ends, and when the node has learned of all other holders. */
+export interface LeaseEvent extends LayerEvent {
+  readonly type: 'lease'
+}
+
 /** The events that the partition guard emits. */
 export type PartitionGuardEvent =
   | PartitionEvent
@@ -101,3 +106,4 @@ export type PartitionGuardEvent =
   | HealedEvent
   | RepairEvent
   | DepartedEvent
+  | LeaseEvent

@@ -8,6 +8,8 @@ export const PARTITION_TAGS = {
   more: 2,
   configurations: 3,
   poll: 4,
+  renew: 5,
+  grant: 6,
 } as const
 
 /** Identifies one run of a process: 48 random bits that change on restart. */
@@ -68,11 +70,40 @@ export interface AgedRecord {
   readonly ageMs: number
 }
 
+/** An instance's latest request for a lease. */
+export interface LeaseRecord {
+  /** The instance id of the node, as in its member metadata. */
+  readonly instance: number
+  /** Increases with each request. The record with the higher value wins. */
+  readonly round: number
+  /** The milliseconds for which others must still respect the lease. Negative once it has ended. */
+  readonly remainingMs: number
+}
+
+/** Asks a voter for a lease, or gives the lease up. */
+export interface Renewal extends Message {
+  readonly tag: typeof PARTITION_TAGS.renew
+  /** The number of the sender's configuration. */
+  readonly agreed: number
+  readonly lease: LeaseRecord
+  /** Whether the sender needs to know all other leases. */
+  readonly isCensus: boolean
+}
+
+/** Grants a lease to an instance that knows all that the voter has voted for. Otherwise `configurations` grants it. */
+export interface Grant extends Message {
+  readonly tag: typeof PARTITION_TAGS.grant
+  readonly from: InstanceId
+  readonly round: number
+}
+
 /** The records that the sender knows. A `request` expects a `response`, and `more` continues either one. */
 export interface Sightings extends Message {
   readonly tag: typeof PARTITION_TAGS.request | typeof PARTITION_TAGS.response | typeof PARTITION_TAGS.more
   readonly from: InstanceId
   readonly sightings: readonly AgedRecord[]
+  /** The known leases, if a record has a vote: whoever adopts a configuration must know what the previous one granted. */
+  readonly leases?: readonly LeaseRecord[] | undefined
 }
 
 /** An instance that has ended for good. */
@@ -97,7 +128,10 @@ export interface Configurations extends Message {
   readonly agreed: Configuration
   readonly proposed: readonly Configuration[]
   readonly ended: readonly EndedInstance[]
+  readonly leases?: readonly LeaseRecord[] | undefined
+  /** The round of the receiver's lease that the sender grants. */
+  readonly granted?: number | undefined
 }
 
 /** The messages that the partition guard sends. */
-export type PartitionMessage = Sightings | Configurations
+export type PartitionMessage = Sightings | Configurations | Renewal | Grant

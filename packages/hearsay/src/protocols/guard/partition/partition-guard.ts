@@ -1,16 +1,17 @@
 import { randomInt, randomUint48, randomFloat } from '../../../base/rng.ts'
 import { StepLimit } from '../../../base/step-limit.ts'
 import type { PeerPins } from '../../../core/address-book.ts'
-import type { Env, PeerId } from '../../../core/env.ts'
+import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { LayerEvent, LagEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
-import type { MemberJoinedEvent, PeerSampler } from '../../../core/ports.ts'
+import type { MemberJoinedEvent, PeerSampler, QuorumLease } from '../../../core/ports.ts'
 import { ConfigurationAgreement } from './agreement.ts'
 import { Departure } from './departure.ts'
 import type { BrokenLink, PartitionGuardEvent, PartitionView, QuorumStatus } from './events.ts'
 import { Healing } from './healing.ts'
 import { highestCounter, isValidPartitionMessage, MAX_SIGHTINGS } from './validate.ts'
+import { type LeaseHolder, Leases } from './leases.ts'
 import { findBrokenLinks, LinkMonitor } from './link-monitor.ts'
 import {
   type AgedRecord,
@@ -19,6 +20,7 @@ import {
   type InstanceRecord,
   PARTITION_TAGS,
   type PartitionMessage,
+  type Renewal,
   type RepairProgress,
   type Sightings,
 } from './messages.ts'
@@ -29,11 +31,11 @@ import { RepairRound } from './repair-round.ts'
 
 /** The number of periods within which two connected nodes exchange at least one message, even with heavy loss. */
 const LINK_SILENCE_PERIODS = 10
-/** How often a leaving node polls its peers in one period. */
+/** How often a leaving node polls its peers in one period, and a node asks for a lease until it is granted. */
 const POLLS_PER_PERIOD = 4
 /** The number of members that a new node contacts as soon as it learns of them. */
 const FIRST_CONTACTS = 3
-const TIMER = { period: 0, poll: 1 } as const
+const TIMER = { period: 0, poll: 1, lease: 2 } as const
 
 /**
  * Determines whether this node is in the majority of its cluster.
@@ -47,7 +49,7 @@ const TIMER = { period: 0, poll: 1 } as const
  * const createGuard = (setup: PartitionSetup) => new PartitionGuard(env, sampler, setup)
  */
 export class PartitionGuard implements Layer<PartitionMessage> {
-  readonly eventTypes: readonly string[] = ['member-joined']
+  readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
   readonly #env: Env<PartitionMessage>
   readonly #sampler: PeerSampler
   readonly #options: PartitionOptions
@@ -58,6 +60,10 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   readonly #agreement: ConfigurationAgreement
   readonly #links: LinkMonitor
   readonly #round: RepairRound
+  readonly #leases: Leases
+  /** Set while this node wants a lease. */
+  #leaseTimer: TimerId | undefined
+  #reportedTerm = 0
   #record: InstanceRecord
   #present: readonly InstanceRecord[] = []
   #changedAt = 0
@@ -75,6 +81,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
    * @param data - Returns the progress of the work that `repair` events ask for. Without it, healing has only the
    *   membership phase.
    * @param pins - Needed where peer ids are reassigned, as they are in a node.
+   * @param holder - Needed for {@link setLeaseWanted}.
    * @throws {OptionError} If an option is invalid.
    */
   constructor(
@@ -83,6 +90,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     options: PartitionSetup,
     data?: () => RepairProgress,
     pins?: PeerPins,
+    holder: LeaseHolder = { instance: 0, elapsed: () => env.now(), wallClock: () => 0, liveInstances: () => new Set() },
   ) {
     this.#env = env
     this.#sampler = sampler
@@ -94,6 +102,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#agreement = new ConfigurationAgreement(this.#instanceId, this.#options.expected, this.#table)
     this.#links = new LinkMonitor(this.#instanceId, this.#table, LINK_SILENCE_PERIODS * this.#options.periodMs)
     this.#round = new RepairRound(env.self, this.#table, sampler, this.#options)
+    this.#leases = new Leases(holder, this.#options)
     this.#record = {
       ...{ instanceId: this.#instanceId, peer: env.self, beat: 0, agreed: 0, highest: 0 },
       ...{ votes: [], links: [], data: undefined },
@@ -110,6 +119,11 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     return mayWrite(this.#options.policy, this.#view)
   }
 
+  /** This node's lease, which makes the ownership of a ring exclusive. */
+  get lease(): QuorumLease {
+    return this.#leases
+  }
+
   /** The number of invalid messages that were dropped. */
   get rejected(): number {
     return this.#rejected
@@ -118,6 +132,16 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   /** Whether a peer that stays knows that this node has left, or no peer needs to know. */
   get isDepartureConfirmed(): boolean {
     return this.#hasLeft && this.#departure?.isConfirmed(this.#env.now()) === true
+  }
+
+  /** Starts to ask for a lease and to renew it, or gives it up. Give it up only when all work under it has ended. */
+  setLeaseWanted(isWanted: boolean): void {
+    if (isWanted === (this.#leaseTimer !== undefined)) return
+    if (isWanted) return this.#keepLease()
+    this.#env.clearTimer(this.#leaseTimer as TimerId)
+    this.#leaseTimer = undefined
+    this.#sendRenewal({ lease: this.#leases.release(), isCensus: false })
+    this.#reportLease(false)
   }
 
   /**
@@ -157,6 +181,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   onTimer(kind: number): void {
+    if (kind === TIMER.lease) return this.#keepLease()
     if (kind === TIMER.poll) {
       this.#setPollTimer()
       return this.#depart(true)
@@ -164,6 +189,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#env.setTimer(this.#options.periodMs, TIMER.period, 0)
     const now = this.#env.now()
     const returned = this.#table.sweep(now)
+    this.#leases.sweep()
     this.#updatePresent(now)
     this.#agree(now)
     this.#updateOwnRecord()
@@ -185,10 +211,13 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       this.#rejected++
       return
     }
+    if (message.tag === PARTITION_TAGS.renew) return this.#onRenewal(peer, message)
+    if (message.tag === PARTITION_TAGS.grant) return this.#onGrant(message.from, message.round)
     const now = this.#env.now()
     for (const sighting of message.sightings) this.#merge(sighting, now)
     this.#table.onDirectMessage(message.from, now)
-    if ('agreed' in message) this.#onConfigurations(peer, message, now)
+    const knowsAllLeases = this.#leases.merge(message.leases ?? [])
+    if ('agreed' in message) this.#onConfigurations(peer, message, knowsAllLeases, now)
     else this.#onSightings(peer, message)
     if (this.#hasHadMajority || this.#agreement.agreed.number === 0) return
     this.#updatePresent(now)
@@ -197,7 +226,10 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   onEvent(event: LayerEvent): void {
     if (event.type === 'lag') this.#onLag((event as LagEvent).ms)
-    else if (event.type === 'member-joined' && this.#contacts++ < FIRST_CONTACTS)
+    else if (event.type === 'member-gone') {
+      this.#leases.onMemberGone()
+      this.#hurryLease()
+    } else if (event.type === 'member-joined' && this.#contacts++ < FIRST_CONTACTS)
       this.#sendRecords((event as MemberJoinedEvent).member.peer, PARTITION_TAGS.request)
   }
 
@@ -211,6 +243,49 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#updateOwnRecord()
     this.#updatePresent(this.#env.now())
     this.#updateView(this.#env.now())
+    this.#reportLease(false)
+    this.#hurryLease()
+  }
+
+  /** Renews the lease when that is due, and wakes up at its expiry. */
+  #keepLease(): void {
+    const leases = this.#leases
+    if (leases.isDue && this.#agreement.agreed.number > 0) {
+      const request = leases.request()
+      this.#sendRenewal(request)
+      this.#onGrant(this.#instanceId, request.lease.round)
+    }
+    this.#reportLease(false)
+    const delayMs = Math.min(this.#options.periodMs / POLLS_PER_PERIOD, Math.ceil(leases.expiresInMs))
+    this.#leaseTimer = this.#env.setTimer(Math.max(0, delayMs), TIMER.lease, 0)
+  }
+
+  #hurryLease(): void {
+    if (this.#leaseTimer === undefined) return
+    this.#env.clearTimer(this.#leaseTimer)
+    this.#leaseTimer = this.#env.setTimer(0, TIMER.lease, 0)
+  }
+
+  #sendRenewal(request: Pick<Renewal, 'lease' | 'isCensus'>): void {
+    const message: Renewal = { tag: PARTITION_TAGS.renew, agreed: this.#agreement.agreed.number, ...request }
+    for (const peer of this.#sampler.neighbors) this.#env.send(peer, message, 'datagram')
+  }
+
+  #onRenewal(peer: PeerId, { lease, isCensus, agreed }: Renewal): void {
+    if (!this.#leases.merge([lease]) || lease.remainingMs <= 0 || this.#hasLeft) return
+    if (isCensus || this.#mayBeBehind({ agreed, votes: [] }))
+      this.#sendConfigurations([peer], PARTITION_TAGS.configurations, lease.round)
+    else this.#env.send(peer, { tag: PARTITION_TAGS.grant, from: this.#instanceId, round: lease.round }, 'datagram')
+  }
+
+  #onGrant(voter: InstanceId, round: number): void {
+    this.#reportLease(this.#leases.onGrant(voter, round, (voters) => this.#agreement.isStrictMajority(voters)))
+  }
+
+  #reportLease(hasChanged: boolean): void {
+    const { term } = this.#leases
+    if (hasChanged || term !== this.#reportedTerm) this.#emit({ type: 'lease' })
+    this.#reportedTerm = term
   }
 
   #onSightings(peer: PeerId, { tag, from }: Sightings): void {
@@ -220,10 +295,12 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       this.#sendConfigurations([peer], PARTITION_TAGS.configurations)
   }
 
-  #onConfigurations(peer: PeerId, message: Configurations, now: number): void {
+  #onConfigurations(peer: PeerId, message: Configurations, knowsAllLeases: boolean, now: number): void {
     const knowsAllProposals = this.#agreement.learn(message.agreed, message.proposed)
     for (const ended of knowsAllProposals ? message.ended : [])
       if (ended.instanceId !== this.#instanceId) this.#table.end(ended, now)
+    if (message.granted !== undefined && knowsAllProposals && knowsAllLeases)
+      this.#onGrant(message.from, message.granted)
     if (message.tag === PARTITION_TAGS.poll) {
       this.#agreement.step()
       this.#updateOwnRecord()
@@ -416,23 +493,24 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const sightings = [{ record: this.#record, ageMs: 0 }, ...others]
     for (let at = 0; at < sightings.length; at += MAX_SIGHTINGS) {
       const part = sightings.slice(at, at + MAX_SIGHTINGS)
+      const leases = part.some(({ record }) => record.votes.length > 0) ? this.#leases.records() : undefined
       this.#env.send(
         peer,
-        { tag: at === 0 ? tag : PARTITION_TAGS.more, from: this.#instanceId, sightings: part },
+        { tag: at === 0 ? tag : PARTITION_TAGS.more, from: this.#instanceId, sightings: part, leases },
         'datagram',
       )
     }
   }
 
   /** Returns whether a peer lacks the latest configuration, has not voted on a proposal, or may not know of an end. */
-  #mayBeBehind(record: InstanceRecord | undefined): boolean {
+  #mayBeBehind(record: Pick<InstanceRecord, 'agreed' | 'votes'> | undefined): boolean {
     const { agreed, proposed, voters } = this.#agreement
     if ((record?.agreed ?? 0) < agreed.number || proposed.some(({ id }) => record?.votes.includes(id) !== true))
       return true
     return this.#table.ended(voters, this.#env.now()).length > 0
   }
 
-  #sendConfigurations(peers: readonly PeerId[], tag: Configurations['tag']): void {
+  #sendConfigurations(peers: readonly PeerId[], tag: Configurations['tag'], granted?: number): void {
     const { agreed, proposed, voters } = this.#agreement
     const from = this.#instanceId
     const newcomers = this.#table
@@ -440,7 +518,16 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       .filter(({ record: { instanceId: id } }) => id !== from && voters.has(id) && !agreed.members.includes(id))
     const sightings = [{ record: this.#record, ageMs: 0 }, ...newcomers].slice(0, MAX_SIGHTINGS)
     const ended = this.#table.ended(new Set([from, ...voters]), this.#env.now())
-    const message: Configurations = { tag, from, sightings, agreed, proposed, ended }
+    const message: Configurations = {
+      tag,
+      from,
+      sightings,
+      agreed,
+      proposed,
+      ended,
+      leases: this.#leases.records(),
+      granted,
+    }
     for (const peer of peers) this.#env.send(peer, message, packetChannel(this.#env, message))
   }
 

@@ -16,7 +16,9 @@ const ROW = record({
   data: optional(record({ round: UINT, isConnected: FLAG, replicas: UINT, unrepaired: UINT, unverified: UINT })),
 })
 const ROWS = list(record({ record: ROW, ageMs: FLOAT }), 16)
-const SIGHTINGS = record({ from: UINT, sightings: ROWS })
+const LEASE = record({ instance: UINT, round: UINT, remainingMs: FLOAT })
+const LEASES = optional(list(LEASE, 16_384))
+const SIGHTINGS = record({ from: UINT, sightings: ROWS, leases: LEASES })
 /** Each member takes seven bytes, and the whole list must fit in one packet on a connection. */
 const CONFIGURATION = record({ id: UINT, number: UINT, members: list(UINT, 16_384) })
 const CONFIGURATIONS = record({
@@ -25,6 +27,8 @@ const CONFIGURATIONS = record({
   agreed: CONFIGURATION,
   proposed: list(CONFIGURATION, MAX_LIST_ITEMS),
   ended: list(record({ instanceId: UINT, hasLeft: FLAG, ageMs: UINT }), 16_384),
+  leases: LEASES,
+  granted: optional(UINT),
 })
 
 /** The wire protocol of `PartitionGuard`. */
@@ -32,7 +36,7 @@ export const PARTITION_PROTOCOL: Protocol<PartitionMessage, PartitionGuardEvent>
   name: 'partition',
   id: 12,
   bypassesQuarantine: true,
-  version: 1,
+  version: 2,
   tags: PARTITION_TAGS,
   codecs: {
     [PARTITION_TAGS.request]: SIGHTINGS,
@@ -40,6 +44,8 @@ export const PARTITION_PROTOCOL: Protocol<PartitionMessage, PartitionGuardEvent>
     [PARTITION_TAGS.more]: SIGHTINGS,
     [PARTITION_TAGS.configurations]: CONFIGURATIONS,
     [PARTITION_TAGS.poll]: CONFIGURATIONS,
+    [PARTITION_TAGS.renew]: record({ agreed: UINT, lease: LEASE, isCensus: FLAG }),
+    [PARTITION_TAGS.grant]: record({ from: UINT, round: UINT }),
   },
   trafficClass: () => 'control',
 }

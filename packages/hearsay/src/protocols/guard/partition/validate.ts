@@ -1,6 +1,6 @@
 import { MAX_PROPOSED } from './agreement.ts'
 import { MAX_LINKS } from './link-monitor.ts'
-import { type AgedRecord, type InstanceRecord, type PartitionMessage } from './messages.ts'
+import { type AgedRecord, type InstanceRecord, PARTITION_TAGS, type PartitionMessage } from './messages.ts'
 
 /** The number of records per message, small enough to fit in a packet. */
 export const MAX_SIGHTINGS = 16
@@ -10,7 +10,10 @@ export const MAX_COUNTER = 0x10000000000000
 
 /** Returns whether a message is within the protocol's bounds. */
 export function isValidPartitionMessage(message: PartitionMessage, maxMembers: number): boolean {
-  const { from, sightings } = message
+  if (message.tag === PARTITION_TAGS.grant) return true // it counts only for a voter and a pending round
+  if (message.tag === PARTITION_TAGS.renew) return Number.isFinite(message.lease.remainingMs)
+  const { from, sightings, leases = [] } = message
+  if (!leases.every(({ remainingMs }) => Number.isFinite(remainingMs))) return false
   if (!isCount(from) || sightings.length > MAX_SIGHTINGS || !sightings.every(isValidSighting)) return false
   if (!('agreed' in message)) return true
   const { agreed, proposed, ended } = message
@@ -25,6 +28,7 @@ export function isValidPartitionMessage(message: PartitionMessage, maxMembers: n
 
 /** Returns the highest heartbeat or configuration number in a valid message. */
 export function highestCounter(message: PartitionMessage): number {
+  if (!('sightings' in message)) return 0
   const numbers = 'agreed' in message ? [message.agreed, ...message.proposed].map(({ number }) => number) : []
   const counters = message.sightings.map(({ record }) => Math.max(record.beat, record.agreed, record.highest))
   return Math.max(0, ...numbers, ...counters)

@@ -1,0 +1,151 @@
+import type { QuorumLease } from '../../../core/ports.ts'
+import type { InstanceId, LeaseRecord } from './messages.ts'
+import type { PartitionOptions } from './options.ts'
+
+/** In periods: how long a lease lasts, how much longer others respect it, and how often it is renewed. */
+const LEASE_PERIODS = 2
+const MARGIN_PERIODS = 0.5
+const RENEW_PERIODS = 0.5
+
+/** What leases need from their node. */
+export interface LeaseHolder {
+  /** The node's instance id, by which rings know it. */
+  readonly instance: number
+  /** A monotonic clock that includes pauses. */
+  elapsed(): number
+  /** Unlike `elapsed`, it also advances while the machine is suspended. */
+  wallClock(): number
+  /** Returns the instance ids of the other live members. */
+  liveInstances(): ReadonlySet<number | undefined>
+}
+
+/** One request for a lease, and the voters that have granted it. */
+interface Round {
+  readonly sentAt: number
+  readonly wallSentAt: number
+  /** Whether the grants list the other holders. */
+  readonly isCensus: boolean
+  readonly voters: Set<InstanceId>
+}
+
+/**
+ * This node's lease, and those of the others (Gray and Cheriton, "Leases", SOSP 1989). Any number of members hold one at
+ * a time. Two majorities share a voter, so of two holders, the later one learns of the earlier. See README.md.
+ */
+export class Leases implements QuorumLease {
+  readonly #holder: LeaseHolder
+  readonly #options: PartitionOptions
+  /** The latest known request of each instance, and a time by which the lease and its margin have certainly ended. */
+  readonly #known = new Map<number, { readonly round: number; readonly endsAt: number }>()
+  readonly #pending = new Map<number, Round>()
+  /** The latest round that a majority has granted, until it expires. */
+  #granted: Round | undefined
+  #round = 0
+  #term = 0
+  /** The first round that can serve as a census. Undefined if none is needed. */
+  #censusFrom: number | undefined = 0
+
+  constructor(holder: LeaseHolder, options: PartitionOptions) {
+    this.#holder = holder
+    this.#options = options
+  }
+
+  get term(): number {
+    if (this.#granted !== undefined && this.#remainingMs(this.#granted) <= 0) this.#end()
+    return this.#granted === undefined ? 0 : this.#term
+  }
+
+  get knowsAllHolders(): boolean {
+    return this.term > 0 && this.#censusFrom === undefined
+  }
+
+  /** The milliseconds until the lease expires. Infinite if there is none. */
+  get expiresInMs(): number {
+    return this.#granted === undefined ? Number.POSITIVE_INFINITY : this.#remainingMs(this.#granted)
+  }
+
+  /** Whether a new round should start. */
+  get isDue(): boolean {
+    return !this.knowsAllHolders || this.expiresInMs <= (LEASE_PERIODS - RENEW_PERIODS) * this.#options.periodMs
+  }
+
+  /** Starts a round. Returns the request for the voters. */
+  request(): { readonly lease: LeaseRecord; readonly isCensus: boolean } {
+    const isCensus = !this.knowsAllHolders
+    for (const [number, round] of this.#pending) if (this.#remainingMs(round) <= 0) this.#pending.delete(number)
+    const [sentAt, wallSentAt] = [this.#holder.elapsed(), this.#holder.wallClock()]
+    this.#pending.set(this.#round + 1, { sentAt, wallSentAt, isCensus, voters: new Set() })
+    return { lease: this.#announce((LEASE_PERIODS + MARGIN_PERIODS) * this.#options.periodMs), isCensus }
+  }
+
+  /** Gives the lease up. Returns the record that saves the others from waiting for its end. */
+  release(): LeaseRecord {
+    this.#end()
+    this.#pending.clear()
+    return this.#announce(0)
+  }
+
+  /** Reports that a member is no longer listed as live. It may still hold a lease. */
+  onMemberGone(): void {
+    this.#censusFrom = this.#round + 1
+  }
+
+  /** Counts a voter's grant. Returns whether it has completed the first majority of a term, or a census. */
+  onGrant(voter: InstanceId, number: number, isMajority: (voters: ReadonlySet<InstanceId>) => boolean): boolean {
+    const round = this.#pending.get(number)
+    if (round === undefined || this.#remainingMs(round) <= 0 || !isMajority(round.voters.add(voter))) return false
+    const isNewTerm = this.term === 0
+    if (isNewTerm) this.#term++
+    this.#granted = round
+    for (const older of this.#pending.keys()) if (older <= number) this.#pending.delete(older)
+    if (!round.isCensus || number < (this.#censusFrom ?? Number.POSITIVE_INFINITY)) return isNewTerm
+    const live = this.#holder.liveInstances()
+    for (const [instance, { endsAt }] of this.#known)
+      if (endsAt > round.sentAt && instance !== this.#holder.instance && !live.has(instance)) return isNewTerm
+    this.#censusFrom = undefined
+    return true
+  }
+
+  /** Stores the newer of some records. Returns whether all of them will be respected in full. */
+  merge(records: readonly LeaseRecord[]): boolean {
+    const { maxMembers, missingAfterMs } = this.#options
+    const now = this.#holder.elapsed()
+    let isComplete = true
+    for (const { instance, round, remainingMs } of records) {
+      const known = this.#known.get(instance)
+      const hasRoom = known !== undefined || this.#known.size < maxMembers
+      if (hasRoom && round > (known?.round ?? 0))
+        this.#known.set(instance, { round, endsAt: now + Math.min(remainingMs, missingAfterMs) })
+      isComplete &&= hasRoom && remainingMs <= missingAfterMs
+    }
+    return isComplete
+  }
+
+  /** Returns the known leases. Those that have just ended still matter to a round that began before. */
+  records(): LeaseRecord[] {
+    const now = this.#holder.elapsed()
+    return Array.from(this.#known, ([instance, { round, endsAt }]) => ({ instance, round, remainingMs: endsAt - now }))
+  }
+
+  /** Forgets the leases that ended long ago. */
+  sweep(): void {
+    const before = this.#holder.elapsed() - this.#options.missingAfterMs
+    for (const [instance, { endsAt }] of this.#known) if (endsAt < before) this.#known.delete(instance)
+  }
+
+  #announce(remainingMs: number): LeaseRecord {
+    const { instance } = this.#holder
+    this.#known.set(instance, { round: ++this.#round, endsAt: this.#holder.elapsed() + remainingMs })
+    return { instance, round: this.#round, remainingMs }
+  }
+
+  #end(): void {
+    this.#granted = undefined
+    this.#censusFrom ??= 0
+  }
+
+  #remainingMs({ sentAt, wallSentAt }: Round): number {
+    const ageMs = Math.max(this.#holder.elapsed() - sentAt, this.#holder.wallClock() - wallSentAt)
+    return LEASE_PERIODS * this.#options.periodMs - ageMs
+  }
+}
