@@ -157,6 +157,7 @@ const configurations = {
   proposed: few(configuration),
   ended: few(fc.record({ instanceId: uint, hasLeft: flag, ageMs: uint })),
 }
+const lease = fc.record({ instance: uint, round: uint, remainingMs: float })
 const agedPeers = few(fc.record({ peer, age: uint }))
 const digest = {
   lines: few(fc.record({ peer, instance: uint, version: uint, checksum: uint })),
@@ -194,6 +195,9 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(PARTITION_PROTOCOL, PARTITION_TAGS.more, sightings),
   of(PARTITION_PROTOCOL, PARTITION_TAGS.configurations, configurations),
   of(PARTITION_PROTOCOL, PARTITION_TAGS.poll, configurations),
+  of(PARTITION_PROTOCOL, PARTITION_TAGS.configurations, { ...configurations, leases: few(lease), granted: uint }),
+  of(PARTITION_PROTOCOL, PARTITION_TAGS.renew, { agreed: uint, lease, isCensus: flag }),
+  of(PARTITION_PROTOCOL, PARTITION_TAGS.grant, { from: uint, round: uint }),
   of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.join, {}),
   of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.forwardJoin, { newcomer: peer, hops: uint }),
   of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.neighbor, { isUrgent: flag }),

@@ -35,8 +35,8 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   /** The state that moves with its keys: a `Map`, or your own hooks. Default: none. */
   readonly state?: RingState<State> | undefined
   /**
-   * Combines two states of one key. That is needed after a partition, a long pause or a handoff timeout, when two members
-   * have served the key. It may be called again with a state that it has already merged. Default: keep the local state
+   * Combines two states of one key. That is needed after a partition or a long pause, when another member has taken
+   * the key over without its state. It may be called again with a state that it has already merged. Default: keep the local state
    * if this node is serving the key, and otherwise the received one, and emit the warning `ERR_HANDOFF_CONFLICT`.
    */
   readonly merge?: ((local: State, received: State, key: string) => State) | undefined
@@ -44,13 +44,17 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   readonly weight?: number | undefined
   /** This node owns keys only while `node.tags` has all of these tags. Otherwise it only sends requests. Default: none. */
   readonly tags?: Readonly<Record<string, string>> | undefined
-  /** This node owns keys only while it has a quorum. It requires the node's `partition` option. Default: `false`. */
+  /**
+   * Makes ownership exclusive: this node serves keys only under a lease from a majority of the voters, so no two members
+   * serve a key at the same time, in any partition. Set it on every member of the ring. It requires the node's `partition`
+   * option. Default: `false`.
+   */
   readonly requireQuorum?: boolean | undefined
   /** Moves busy keys from members with more requests than average to members with fewer. Default: `false`. */
   readonly balance?: boolean | BalanceOptions | undefined
   /**
-   * How long a new owner waits for a handoff that makes no progress, in milliseconds. It then serves the key without its
-   * state, and emits the warning `ERR_HANDOFF_TIMEOUT`. Default: 10000.
+   * How long a handoff may make no progress before the warning `ERR_HANDOFF_TIMEOUT`, in milliseconds. The new owner keeps
+   * waiting for a live member. It also limits each hook, and the work on a key that has to move. Default: 10000.
    */
   readonly handoffTimeoutMs?: number | undefined
   /** The maximum number of requests that wait on this node for a handoff. More fail with `ERR_BUSY`. Default: 10000. */
@@ -74,8 +78,8 @@ export interface RingState<State> {
    */
   get(key: string): State | undefined | Promise<State | undefined>
   /**
-   * Installs the state of a key. It may return a promise. `signal` is aborted if the key is served before that settles, as
-   * after a handoff timeout. The hook must then not overwrite the newer state.
+   * Installs the state of a key. It may return a promise, and the key is not served until that settles. `signal` is
+   * aborted after `handoffTimeoutMs`: the hook should then give up, so that the state can be sent again.
    */
   set(key: string, state: State, context: { readonly signal: AbortSignal }): unknown
   /** Removes the state of a key that has moved. It may return a promise. */
@@ -96,7 +100,8 @@ export interface BalanceOptions {
 export interface Ring<Request = unknown, Response = unknown> extends EventEmitter<RingEvents>, AsyncDisposable {
   readonly name: string
   /**
-   * Resolves when this node knows the ring's members, and the keys that it owns have been handed to it.
+   * Resolves when this node has heard from every live member, and the keys that it owns have been handed to it. With
+   * `requireQuorum`, it also waits for a majority, and for every member that may still hold a lease.
    *
    * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
@@ -126,7 +131,8 @@ export interface Ring<Request = unknown, Response = unknown> extends EventEmitte
    *
    * @param key - At most 1,024 bytes of UTF-8.
    * @param request - At most 15 MiB, encoded. So is the response.
-   * @throws {RemoteError} If the handler throws, or its result cannot be encoded.
+   * @throws {RemoteError} If the handler throws, or its result cannot be encoded. The code is `ERR_NO_QUORUM` if the owner
+   *   lost its lease while the handler ran.
    * @throws {HearsayError} `ERR_EMPTY_RING`, `ERR_NO_HANDLER`, `ERR_BUSY`, `ERR_TOO_MANY_HOPS`, `ERR_NOT_PLAIN`,
    *   `ERR_TOO_LARGE` or `ERR_BAD_OPTION`, if the handler did not run. `ERR_MEMBER_LOST`, `ERR_TIMEOUT`, `ERR_ABORTED` or
    *   `ERR_CLOSED`, if it may have run.
@@ -173,7 +179,7 @@ export interface KeyHold {
   readonly release: () => void
   /**
    * Aborted if the key has to move, and the hold is not released within `handoffTimeoutMs`, or half of that in a ring with
-   * `state`. Another member then serves the key, so the work must stop, and must not report success.
+   * `state`; if the ring closes; or if the node loses the lease of `requireQuorum`. Another member then serves the key, so the work must stop, and must not report success.
    */
   readonly signal: AbortSignal
 }
@@ -228,7 +234,7 @@ export interface RingStats {
   readonly keysSent: number
   readonly keysReceived: number
   readonly keysToSend: number
-  /** The handoffs that this node stopped waiting for. */
+  /** The times that a handoff to this node made no progress for `handoffTimeoutMs`. */
   readonly handoffTimeouts: number
   /** The keys for which this node received a second, different state. */
   readonly conflicts: number

@@ -2,7 +2,6 @@ import { sameBytes } from '../../base/bytes.ts'
 import { errorMessage } from '../../base/errors.ts'
 import { shardOf } from '../../protocols/sharding/placement.ts'
 import type { ByteReader } from '../../protocols/state/encoding/byte-reader.ts'
-import type { RingState } from './api.ts'
 import type { RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
 import { BATCH_WAIT_MS, isThenable, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
@@ -16,8 +15,6 @@ export class HandoffReceiver {
   readonly #sender: HandoffSender
   /** The last installation of each key, so that the hooks of one key never overlap. */
   readonly #installing = new Map<string, Promise<number>>()
-  /** The keys whose `set` hook has not finished, even if it has timed out. */
-  readonly #setting = new Map<string, AbortController>()
 
   constructor(ring: RingContext, holds: Holds, sender: HandoffSender) {
     this.#ring = ring
@@ -45,62 +42,44 @@ export class HandoffReceiver {
     const { key } = state
     if (previous !== undefined) await previous
     if (!ownership.isOwner(shardOf(key)) || this.#sender.isSending(key)) return OUTCOMES.refused
-    const hold = this.#holds.add(key, false) // it has its own timeout, and eviction would leave the state behind
+    if (hooks.isWriting(key)) return OUTCOMES.failed // a hook that has timed out could overwrite this state
+    const hold = this.#holds.add(key, false) // eviction would leave the state behind
+    const timeout = new AbortController()
     try {
-      await hooks.call(() => this.#write(state, from))
+      await hooks.write(key, () => this.#write(state, from, timeout), hold.release)
       counters.keysReceived++
       return OUTCOMES.installed
     } catch (error) {
+      timeout.abort(error)
       warn('ERR_HANDOFF_FAILED', `cannot install the state of key "${key}" from ${from}: ${errorMessage(error)}`)
       return OUTCOMES.failed
-    } finally {
-      hold.release()
     }
   }
 
   /** With synchronous hooks, no request can run between `get` and `set`. */
-  #write({ key, bytes }: KeyState, from: string): unknown {
+  #write({ key, bytes }: KeyState, from: string, timeout: AbortController): unknown {
     const { settings, ownership, counters, warn } = this.#ring
     const { state, merge, codec } = settings
     if (state === undefined) throw new Error('this member opened the ring without the option "state"')
     const received = decode(codec, bytes)
+    const set = (value: unknown): unknown =>
+      state.set(key, value, {
+        get signal() {
+          return timeout.signal // created on first use
+        },
+      })
     const write = (local: unknown): unknown => {
-      if (local === undefined) return this.#set(state, key, received)
+      if (local === undefined) return set(received)
       if (sameBytes(encode(codec, local, 'state'), bytes)) return undefined
       counters.conflicts++
-      if (merge !== undefined) return this.#set(state, key, merge(local, received, key))
+      if (merge !== undefined) return set(merge(local, received, key))
       const keepsLocal = ownership.serves(shardOf(key))
       const discarded = keepsLocal ? `the one from ${from}` : 'the local one'
       const advice = 'set the option "merge" to keep both'
       warn('ERR_HANDOFF_CONFLICT', `key "${key}" has two states, and ${discarded} was discarded: ${advice}`)
-      return keepsLocal ? undefined : this.#set(state, key, received)
+      return keepsLocal ? undefined : set(received)
     }
     const local = state.get(key)
     return isThenable(local) ? local.then(write) : write(local)
-  }
-
-  /** Reports work on a key whose `set` is still running, which happens only after a timeout, a partition or a pause. */
-  onServe(key: string): void {
-    this.#setting.get(key)?.abort()
-  }
-
-  #set(state: RingState<unknown>, key: string, value: unknown): unknown {
-    const controller = new AbortController()
-    const result = state.set(key, value, {
-      get signal() {
-        return controller.signal // created on first use
-      },
-    })
-    if (!isThenable(result)) return result
-    this.#setting.set(key, controller)
-    const done = Promise.resolve(result).finally(
-      () => this.#setting.get(key) === controller && this.#setting.delete(key),
-    )
-    return done.then(() => {
-      if (!controller.signal.aborted) return undefined
-      const message = `set() finished after key "${key}" had been served, and may have overwritten a newer state: check its signal before you write`
-      this.#ring.counters.conflicts++
-      return this.#ring.warn('ERR_HANDOFF_CONFLICT', message)
-    })
   }
 }

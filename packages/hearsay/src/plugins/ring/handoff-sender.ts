@@ -200,7 +200,7 @@ export class HandoffSender {
       }
       if (this.#isClosed) return // the key was reported as unconfirmed, and a reopened ring may be using its state
       if (outcome === OUTCOMES.installed) {
-        await this.#ring.hooks.call(() => state.delete(key))
+        await this.#ring.hooks.write(key, () => state.delete(key))
         if (value !== undefined) counters.keysSent++
       }
     } catch (error) {

@@ -24,11 +24,42 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
 export class HookRunner {
   readonly #host: Host
   readonly #timeoutMs: number
+  readonly #onWritten: () => void
+  /** The number of hooks that may still change each key. A hook that has timed out is among them. */
+  readonly #writing = new Map<string, number>()
   #progressAt = 0
 
-  constructor(host: Host, timeoutMs: number) {
+  /** @param onWritten - Called when an asynchronous hook that changes a key has ended. */
+  constructor(host: Host, timeoutMs: number, onWritten: () => void) {
+    this.#onWritten = onWritten
     this.#host = host
     this.#timeoutMs = timeoutMs
+  }
+
+  isWriting(key: string): boolean {
+    return this.#writing.has(key)
+  }
+
+  /** Like {@link call}, for a hook that changes a key. `onEnd` is called when it has ended, even after its timeout. */
+  write(key: string, hook: () => unknown, onEnd = (): void => {}): Promise<unknown> {
+    const end = (): void => {
+      const count = (this.#writing.get(key) ?? 1) - 1
+      if (count > 0) this.#writing.set(key, count)
+      else this.#writing.delete(key)
+      onEnd()
+      this.#onWritten()
+    }
+    return this.call(() => {
+      let result: unknown
+      try {
+        result = hook()
+        if (!isThenable(result)) return result
+        this.#writing.set(key, (this.#writing.get(key) ?? 0) + 1)
+        return Promise.resolve(result).finally(end)
+      } finally {
+        if (!isThenable(result)) onEnd()
+      }
+    })
   }
 
   /** Calls a hook at once. Rejects if it throws, rejects or times out. */

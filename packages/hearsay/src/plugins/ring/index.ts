@@ -143,13 +143,14 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
           }
           const warn = (code: string, message: string): void =>
             context.warn({ code, message: `ring "${name}": ${message}`, peer: `ring ${name}` })
-          const open = new OpenRing(
+          const hasQuorum = (): boolean => !settings.requireQuorum || quorum?.view.quorumStatus === 'majority'
+          const open: OpenRing = new OpenRing(
             {
               settings,
               host,
               ownership,
               counters,
-              hooks: new HookRunner(host, settings.handoffTimeoutMs),
+              hooks: new HookRunner(host, settings.handoffTimeoutMs, () => open.onHandoffProgress()),
               call,
               run,
               warn,
@@ -157,8 +158,8 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
             {
               node,
               isEligible: () =>
-                Object.entries(settings.tags).every(([tag, value]) => node.tags[tag] === value) &&
-                (!settings.requireQuorum || quorum?.view.quorumStatus === 'majority'),
+                hasQuorum() && Object.entries(settings.tags).every(([tag, value]) => node.tags[tag] === value),
+              hasQuorum,
               sendLoad: (member, load) => run(() => mounted.layer.sendLoad(name, member, load)),
               nameOf: (peer) => nameOf(context, peer),
               updateLease,

@@ -31,6 +31,8 @@ export interface RingOwner {
   readonly node: BaseNode
   /** Returns whether the node's tags and quorum allow it to own keys. */
   isEligible(): boolean
+  /** Returns false if the ring requires a quorum, and the node has none. */
+  hasQuorum(): boolean
   sendLoad(member: string, load: number): void
   nameOf(peer: PeerId): string
   /** Called when {@link OpenRing.needsLease} may have changed. */
@@ -72,13 +74,10 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     this.#owner = owner
     this.#weight = weight
     this.#waiters = new Waiters(context.host)
-    this.#sender = new HandoffSender(context, holds, () => this.#onHandoffProgress())
+    this.#sender = new HandoffSender(context, holds, () => this.onHandoffProgress())
     this.#client = new RingClient(context, this.#waiters)
     this.receiver = new HandoffReceiver(context, holds, this.#sender)
-    this.server = new RingServer(context, holds, this.#sender, (key, shard) => {
-      this.receiver.onServe(key)
-      this.balancer?.count(shard)
-    })
+    this.server = new RingServer(context, holds, this.#sender, (shard) => this.balancer?.count(shard))
     this.balancer =
       balance &&
       new Balancer(context, balance, {
@@ -228,6 +227,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   updateWeight(): void {
     const { ownership, run } = this.context
     if (!this.#isClosed) run(() => ownership.setWeight(this.#owner.isEligible() && !this.#isLeaving ? this.#weight : 0))
+    this.#waiters.notify() // the quorum may have changed
   }
 
   /** Handles a change of the node's lease. */
@@ -243,8 +243,8 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
       const problem = shards === 0 ? 'has not confirmed a change' : `has not handed over ${shards} shard(s)`
       return `${this.#owner.nameOf(peer)} ${problem}`
     })
-    if (ownership.term === 0 && ownership.self.weight > 0)
-      waits.push('no majority of the voters grants this node a lease')
+    if (!this.#owner.hasQuorum() || (ownership.term === 0 && ownership.self.weight > 0))
+      waits.push('this node does not reach a majority of the voters')
     return (
       waits.join(', ') || 'the node has not joined its cluster, or has not heard from every member that may hold keys'
     )
@@ -314,11 +314,11 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   }
 
   #isReady(): boolean {
-    return this.context.ownership.isReady && !this.#sender.isSendingOwnKey
+    return this.context.ownership.isReady && !this.#sender.isSendingOwnKey && this.#owner.hasQuorum()
   }
 
   /** The longer the list of held shards, the less often it is sent. */
-  #onHandoffProgress(): void {
+  onHandoffProgress(): void {
     const { host, ownership, run } = this.context
     if (this.#isProgressDue) return
     this.#isProgressDue = true

@@ -43,9 +43,9 @@ export class RingServer {
   readonly #ring: RingContext
   readonly #holds: Holds
   readonly #sender: HandoffSender
-  readonly #onServe: (key: string, shard: number) => void
+  readonly #onServe: (shard: number) => void
 
-  constructor(ring: RingContext, holds: Holds, sender: HandoffSender, onServe: (key: string, shard: number) => void) {
+  constructor(ring: RingContext, holds: Holds, sender: HandoffSender, onServe: (shard: number) => void) {
     this.waiters = new Waiters(ring.host)
     this.#ring = ring
     this.#holds = holds
@@ -54,7 +54,7 @@ export class RingServer {
   }
 
   serves(key: string, shard: number = shardOf(key)): boolean {
-    return this.#ring.ownership.serves(shard) && !this.#sender.isSending(key)
+    return this.#ring.ownership.serves(shard) && !this.#sender.isSending(key) && !this.#ring.hooks.isWriting(key)
   }
 
   /** Holds a key. Returns a promise only if the key has not arrived yet; that resolves with `undefined` on timeout. */
@@ -65,7 +65,7 @@ export class RingServer {
     const tryToHold = (): Hold | 'moved' | undefined => {
       if (!this.serves(key, shard)) return ownership.isOwner(shard) ? undefined : 'moved'
       counters.served++
-      this.#onServe(key, shard)
+      this.#onServe(shard)
       return this.#holds.add(key)
     }
     return tryToHold() ?? (this.waiters.size >= settings.maxWaiting ? 'busy' : this.waiters.wait(tryToHold, limits))

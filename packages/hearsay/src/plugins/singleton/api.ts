@@ -22,7 +22,8 @@ export interface SingletonApi {
    * Runs a task on one of the members that call this method with the same name. The task stays on its member until that
    * member leaves or fails, and then starts on another.
    *
-   * This is not a lock: during a partition, or after a long pause, two members can run the task at the same time.
+   * During a partition, each side runs the task, unless you set `requireQuorum`. A paused process can only abort its task
+   * when it resumes.
    *
    * @param name - 1 to 100 bytes of UTF-8.
    * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option, or if this node already has the singleton;
