@@ -57,7 +57,10 @@ export class HandoffSender {
 
   /** Whether an outgoing key is still being worked on or sent. */
   get isBusy(): boolean {
-    return this.#sending.size > 0 || [...this.#holds.keys()].some((key) => this.#outgoing.has(key))
+    return (
+      this.#sending.size > 0 ||
+      [...this.#holds.keys()].some((key) => this.#outgoing.has(key) && this.#holds.isInUse(key))
+    )
   }
 
   /** Whether a key that this node owns again is still being sent. */

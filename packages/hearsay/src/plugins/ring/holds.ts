@@ -23,6 +23,11 @@ export class Holds {
     return this.#byKey.has(key)
   }
 
+  /** Returns whether the application is working on a key, rather than a hook that installs it. */
+  isInUse(key: string): boolean {
+    return [...(this.#byKey.get(key) ?? [])].some(({ isEvictable }) => isEvictable)
+  }
+
   get size(): number {
     return this.#byKey.size
   }
