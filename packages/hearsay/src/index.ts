@@ -5,6 +5,7 @@ export { PLAIN_SWIM, PROFILES, type ProfileName, type SwimOptions } from './prot
 export { SERF_DEFAULTS, type SerfOptions } from './protocols/membership/serf/options.ts'
 export type { AccrualDetectorStats } from './plugins/accrual/index.ts'
 export type { Coordinate } from './protocols/membership/coordinates/coordinate.ts'
+export type { RelayedMember } from './transport/router.ts'
 export type { TransportKind, TransportState, TransportStates } from './core/ports.ts'
 export type { Alertmanager } from './plugins/alertmanager/alertmanager.ts'
 export type { AlertNotification, Silence, StateData } from './plugins/alertmanager/alertmanager-api.ts'

@@ -11,6 +11,7 @@ import { CONNECTION_MARKER, Connection } from '../../../packages/hearsay/src/tra
 import type { TransportContext } from '../../../packages/hearsay/src/transport/context.ts'
 import { DropLog } from '../../../packages/hearsay/src/transport/drop-log.ts'
 import { FRAME, queueOf } from '../../../packages/hearsay/src/transport/frames.ts'
+import { Router, type RouterListener } from '../../../packages/hearsay/src/transport/router.ts'
 import { IGNORE } from '../../support/network-tap.ts'
 import { type Application, KEY } from './application.ts'
 import { msgpackFields } from './msgpack-layout.ts'
@@ -68,15 +69,18 @@ export function transportTemplates(
     host,
     drops,
     counters: {},
+    directory: { speaks: () => false },
     loop: { run() {} },
     timeoutMs: CONNECTION_MS,
-  } as TransportContext
+  } as unknown as TransportContext
+  const router = new Router(context, {} as RouterListener)
   const connect = (greeting: Uint8Array, record: Uint8Array): Connection => {
     const onHello = (connection: Connection): void => {
       connection.state = 'open' // unlike open(), this keeps the deadline, which closes the connection
       connection.write(record)
     }
-    return new Connection(context, { hello: () => greeting, onHello, onClose() {} }, { peer: to, key: KEY })
+    const listener = { hello: () => greeting, onHello, onClose() {} }
+    return new Connection(context, listener, { peer: to, key: KEY }, (next) => router.connect(to, next, undefined))
   }
   const connection = (record: Uint8Array): Connection => connect(hello.bytes, record)
 

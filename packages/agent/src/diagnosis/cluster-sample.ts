@@ -28,6 +28,8 @@ export interface MatrixRow {
   readonly outcome: ReportOutcome
   /** The statuses that it reports. Null for a member that it does not know, and throughout if it did not respond. */
   readonly statuses: readonly (MemberStatus | null)[]
+  /** The relays through which it reaches each member. Empty for a member that it reaches directly. */
+  readonly relays: readonly (readonly string[])[]
   /** The round-trip times of its last acknowledged probes, for the members that it regards as running. */
   readonly measuredMs: readonly (number | null)[]
   /** The round-trip times according to the network coordinates that this node knows, between running members. */
@@ -113,6 +115,7 @@ export function toMatrix(node: HearsayNode, { total, members }: ClusterSample): 
       name,
       outcome,
       statuses: entries.map((entry) => entry?.status ?? null),
+      relays: entries.map((entry) => entry?.via ?? []),
       measuredMs: entries.map((entry) => rounded(isUp(entry?.status) ? entry?.lastAck?.rttMs : undefined)),
       estimatedMs: sorted.map((other) => rounded(hasEstimate(other) ? node.rtt(name, other.name) : undefined)),
     }

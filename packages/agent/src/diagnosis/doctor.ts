@@ -31,6 +31,7 @@ const CHECKS: Readonly<Record<string, (findings: Findings) => CheckOutcome>> = {
   admission: checkAdmission,
   'datagrams (UDP)': checkDatagrams,
   'streams (TCP)': checkStreams,
+  links: checkLinks,
   views: checkViews,
   partition: checkPartition,
   'event loop': checkLag,
@@ -69,8 +70,9 @@ function checkAdmission({ refusedBy, streams }: Findings): CheckOutcome {
   return streams.joined.length === 0 ? unknown('no other member responded') : ok('no member has refused this node')
 }
 
-function checkDatagrams({ comparison, members }: Findings): CheckOutcome {
-  const blocked = members.filter(({ transports, status }) => transports.datagram === 'down' && isLive(status))
+function checkDatagrams({ comparison, members, stats }: Findings): CheckOutcome {
+  const direct = members.filter(({ name }) => stats.relayed.every(({ member }) => member !== name))
+  const blocked = direct.filter(({ transports, status }) => transports.datagram === 'down' && isLive(status))
   if (blocked.length > 0)
     return failed(
       `no acks from ${list(names(blocked))}, although TCP works`,
@@ -93,6 +95,18 @@ function checkStreams({ streams: { joined, failed: broken }, members }: Findings
   return failed(
     `state exchange failed with ${list(failures)}`,
     'If the member is running, a firewall is the likely cause: allow TCP on the gossip port',
+  )
+}
+
+function checkLinks({ comparison, stats, self }: Findings): CheckOutcome {
+  const own = { name: self, relayed: stats.relayed.map(({ member }) => member) }
+  const pairs = [own, ...(comparison?.survey.members ?? [])].flatMap(({ name, relayed = [] }) =>
+    relayed.map((other) => [name, other].toSorted().join(' and ')),
+  )
+  if (pairs.length === 0) return ok('no connection needs a relay')
+  return warning(
+    `other members relay the traffic between ${list([...new Set(pairs)].toSorted())}`,
+    'Check the firewalls and routes between them; the direct connections return by themselves',
   )
 }
 
@@ -233,7 +247,9 @@ function checkStores({ stores, reported, now }: Findings): CheckOutcome {
 }
 
 function checkTraffic({ reported }: Findings): CheckOutcome {
-  const findings = reported.filter((finding) => !isAboutStore(finding) && !isAboutKubernetes(finding))
+  const findings = reported.filter(
+    (finding) => finding.code !== 'ERR_RELAYED' && !isAboutStore(finding) && !isAboutKubernetes(finding),
+  )
   return findings.length === 0 ? ok('no protocol mismatches or persistent drops') : warningFor(findings)
 }
 

@@ -17,6 +17,8 @@ export interface SurveyResponse {
   readonly keys: readonly string[]
   /** The quorum status, or null if partition detection is disabled. */
   readonly quorumStatus: string | null
+  /** The members that it reaches only through others, as far as they fit in the response. */
+  readonly relayed?: readonly string[] | undefined
 }
 
 /** A member's entry in another member's view. */
@@ -43,7 +45,8 @@ export interface OpinionResponse {
 /** A member's report on the members that it was asked about, in the same order. Times are on its own clock. */
 export interface ReportResponse {
   readonly at: number
-  readonly members: readonly (Pick<OpinionResponse, 'status'> & Pick<MemberHistory, 'lastAck'>)[]
+  readonly members: readonly (Pick<OpinionResponse, 'status'> &
+    Pick<MemberHistory, 'lastAck'> & { readonly via?: readonly string[] | undefined })[]
   /** Its latest probes that were acknowledged directly, newest first. */
   readonly probes: readonly { readonly name: string; readonly at: number; readonly rttMs: number }[]
 }
@@ -64,6 +67,7 @@ const survey: v.GenericSchema<unknown, SurveyResponse> = v.object({
   lagMs: number,
   keys: v.pipe(v.array(word), v.maxLength(16)),
   quorumStatus: v.nullable(word),
+  relayed: v.optional(v.array(name)),
 })
 
 const view: v.GenericSchema<unknown, ViewPage> = v.object({
@@ -104,7 +108,9 @@ const opinion: v.GenericSchema<unknown, OpinionResponse> = v.object({
 const ack = { at, rttMs: v.pipe(number, v.minValue(0)) }
 const report: v.GenericSchema<unknown, ReportResponse> = v.object({
   at,
-  members: v.array(v.object({ status: v.nullable(status), lastAck: v.nullable(v.object(ack)) })),
+  members: v.array(
+    v.object({ status: v.nullable(status), lastAck: v.nullable(v.object(ack)), via: v.optional(v.array(name)) }),
+  ),
   probes: v.pipe(v.array(v.object({ name, ...ack })), v.maxLength(16)),
 })
 

@@ -71,6 +71,15 @@ export const FAMILIES: readonly MetricFamily[] = [
     'Connections rejected at the limit.',
     ({ streamsRejected }) => streamsRejected,
   ),
+  gauge('relayed_connections', 'Always 1 for each member that this node reaches only through others.', ({ stats }) =>
+    stats.relayed.map(({ member, via }) => [{ member, via: via.join(',') }, 1]),
+  ),
+  unlabeled(
+    'counter',
+    'relayed_bytes_total',
+    'Bytes forwarded between members that cannot reach each other.',
+    ({ bytesRelayed }) => bytesRelayed,
+  ),
   counter('messages_unsent_total', 'Messages that could not be sent, by reason.', ({ stats }) =>
     Object.entries(stats.unsent).map(([reason, count]) => [{ reason }, count]),
   ),

@@ -39,6 +39,11 @@ export class Fifo<T> implements Iterable<T> {
     return item
   }
 
+  /** Replaces the oldest item, if there is one. */
+  replaceFirst(item: T): void {
+    if (this.#length > 0) this.#items[this.#first] = item
+  }
+
   clear(): void {
     this.#items = NO_ITEMS
     this.#first = this.#length = 0

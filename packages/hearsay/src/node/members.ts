@@ -19,17 +19,25 @@ export class Members {
   readonly #book: AddressBook
   readonly #directory: MemberDirectory
   readonly #events: EventDispatcher
+  readonly #isRelayed: (name: string) => boolean
   /** The objects that the application has seen. Each is frozen and reused until its member changes. */
   readonly #views = new Map<string, { readonly member: Member; readonly meta: Uint8Array; readonly peer: PeerId }>()
   /** The latest member at each address, by peer id. */
   readonly #names: (string | undefined)[] = []
   readonly #roundTrips = new DurationHistogram()
 
-  constructor(layers: MembershipLayers, book: AddressBook, directory: MemberDirectory, events: EventDispatcher) {
+  constructor(
+    layers: MembershipLayers,
+    book: AddressBook,
+    directory: MemberDirectory,
+    events: EventDispatcher,
+    isRelayed: (name: string) => boolean,
+  ) {
     this.#layers = layers
     this.#book = book
     this.#directory = directory
     this.#events = events
+    this.#isRelayed = isRelayed
     const { swim, serf } = layers
     for (const type of ['join', 'leave', 'fail', 'update', 'reap'] as const) serf.on(type, (e) => this.#onChange(e))
     serf.on('address-retained', ({ peer }) => book.pin(peer))
@@ -147,7 +155,7 @@ export class Members {
 
   #onTransport({ member: { node: name }, transport, isUp }: TransportEvent): void {
     const member = this.#emitAbout(name, 'transport', { transport, isUp })
-    if (member === undefined || isUp) return
+    if (member === undefined || isUp || this.#isRelayed(name)) return // a relayed member has a warning of its own
     const [blocked, working] =
       transport === 'datagram' ? ['datagrams (UDP)', 'streams (TCP)'] : ['streams (TCP)', 'datagrams (UDP)']
     const message = `${blocked} do not reach ${name}, but ${working} do: check the firewalls in between`

@@ -26,6 +26,7 @@ import { BARE_VERSIONS, SERF_VERSIONS } from '../protocols/membership/swim/versi
 import { Keyring } from '../transport/keyring.ts'
 import type { Directory, DrainOptions, Finding, TransportListener } from '../transport/ports.ts'
 import { NodeTransport } from '../transport/transport.ts'
+import { TUNNEL_PROTOCOL } from '../transport/tunnel-protocol.ts'
 import type { BaseNodeEvent, BaseNodeEvents, BaseNodeStats, JoinResult, Member, ProtocolStatus } from './api.ts'
 import type { BaseNode } from './base-node.ts'
 import { MemberDirectory } from './directory.ts'
@@ -78,7 +79,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   readonly #keyring: Keyring | undefined
   readonly #trust: Trust | undefined
   readonly #signed: SignedMembership | undefined
-  readonly #protocols = new Map<number, Protocol>()
+  readonly #protocols = new Map<number, Protocol>([[TUNNEL_PROTOCOL.id, TUNNEL_PROTOCOL]])
   readonly #mounted: MountedLayer<Layer>[] = []
   readonly #transport: NodeTransport
   readonly #layers: Layers
@@ -167,6 +168,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       host.network.book,
       this.#directory,
       this.#events,
+      (member) => this.#transport.relayed.some((other) => other.member === member),
     )
     this.#joiner = new Joiner(host, (peer, replay) => this.#layers.run(() => this.#serf.layer.join(peer, replay)))
     const warn = (warning: NodeWarning): void => this.#events.warn(warning)
@@ -424,6 +426,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       onGone: (peer, hasLeft) => this.#transport.disconnect(peer, hasLeft),
       warn: (warning) => this.#events.warn(warning),
     })
+    directory.register(TUNNEL_PROTOCOL, () => {})
     this.#swim.forwardTo({
       eventTypes: ['member-joined', 'member-updated', 'member-gone'],
       onEvent: ({ type, member }: LayerEvent & { readonly member: MemberView }) =>
@@ -442,6 +445,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       instanceAt: (peer) => this.#directory.instanceAt(peer),
       senderOf: (instance) =>
         this.#directory.knownSender(instance) ?? this.#layers.run(() => this.#findSender(instance)),
+      peers: ({ id }) => this.#directory.peersOf(id),
       isExcluded: (peer) => this.#directory.isExcluded(peer),
       speaks: (peer, { id }) => this.#directory.versionOf(peer, id) !== undefined,
     }

@@ -6,14 +6,17 @@ import type { RuntimeEvent } from '../core/event.ts'
 import type { Message } from '../core/message.ts'
 import { isEnvelope } from '../core/protocol.ts'
 import { WireError } from '../core/wire-error.ts'
-import type { Socket, SocketListener } from '../host/network.ts'
+import type { Socket } from '../host/network.ts'
 import { type Alive, SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
 import { Backpressure } from './backpressure.ts'
 import { Connection, type ConnectionListener, type Failure } from './connection.ts'
 import { reportEviction, type TransportContext } from './context.ts'
 import type { Outgoing } from './frames.ts'
+import { ResumableSocket } from './resumable-socket.ts'
+import { Router, type RouterListener } from './router.ts'
 import { type Hello, type PoolListener, Session, type SessionPool, TICKS_PER_TIMEOUT } from './session.ts'
 import { SocketBudget, type SocketLimits } from './socket-budget.ts'
+import { TUNNEL_PROTOCOL } from './tunnel-protocol.ts'
 
 /** The limit on inbound persistent connections, and therefore on the size of a cluster without UDP. */
 const MAX_INBOUND = 2048
@@ -28,6 +31,8 @@ const HANDSHAKE_LIMITS: SocketLimits = {
 const MAX_SEEN_HANDSHAKES = 4096
 /** How long to wait before redialing a peer that does not support persistent connections. */
 const UNSUPPORTED_RETRY_MS = 60_000
+/** Added to the token at the start of a hello. No instance id is this large. */
+const TOKEN_MARKER = 2 ** 48
 const ADDRESS_IN_USE = 'another member has this address'
 
 /** A node's persistent connections: one {@link Session} per peer, and the inbound connections that have none yet. */
@@ -35,6 +40,7 @@ export class ConnectionPool implements SessionPool {
   readonly context: TransportContext
   readonly listener: PoolListener
   readonly backpressure: Backpressure
+  readonly router: Router
   readonly #codec: PacketCodec
   readonly #sessions = new Map<PeerId, Session>()
   /** The inbound connections without a session, each with a function that releases its slot. */
@@ -49,10 +55,15 @@ export class ConnectionPool implements SessionPool {
   #cancelTick: (() => void) | undefined
 
   /** @param codec - Encodes memberlist's messages without a label or encryption. */
-  constructor(context: TransportContext, codec: PacketCodec, listener: PoolListener) {
+  constructor(context: TransportContext, codec: PacketCodec, listener: PoolListener & Pick<RouterListener, 'send'>) {
     this.context = context
     this.listener = listener
     this.backpressure = new Backpressure(context.host, context.timeoutMs, (peer) => this.#sessions.get(peer)?.ping())
+    this.router = new Router(context, {
+      send: (to, message, needsConnection) => listener.send(to, message, needsConnection),
+      routeTo: (peer) => this.#sessions.get(peer)?.route,
+      accept: (host) => this.accept(undefined, host),
+    })
     this.#codec = codec
     this.#handshakes = new SocketBudget(HANDSHAKE_LIMITS, () => context.host.now())
     context.keyring?.onChange(() => {
@@ -95,8 +106,19 @@ export class ConnectionPool implements SessionPool {
     this.emit({ type: 'undeliverable', to, message, reason, refused: false, isLocal: true })
   }
 
-  /** Takes over an inbound socket whose first byte is the connection marker. */
-  accept(socket: Socket, host: string): SocketListener {
+  /** Tests the connection to a member that has not accepted another socket. */
+  testPath(peer: PeerId): void {
+    const { directory } = this.context
+    const instance = directory.instanceAt(peer)
+    if (instance === undefined || !directory.speaks(peer, TUNNEL_PROTOCOL)) return
+    if (directory.peers(TUNNEL_PROTOCOL).length < 2) return
+    const session = this.#sessions.get(peer) ?? this.#open(peer, instance)
+    session.isMember ||= session.instance === instance
+    session.testPath()
+  }
+
+  /** Takes over an inbound socket whose first byte is the connection marker, or a tunnel. */
+  accept(tcp: Socket | undefined, host: string): ResumableSocket {
     const listener: ConnectionListener = {
       onHandshake: (message) => {
         if (message.length > 0) this.#rememberHandshake(message)
@@ -105,9 +127,15 @@ export class ConnectionPool implements SessionPool {
       onHello: (_, bytes) => this.#onInboundHello(connection, this.decodeHello(connection, bytes)),
       onClose: () => this.#removePending(connection),
     }
-    const connection = new Connection(this.context, listener, { socket, host })
+    const connection = new Connection(
+      this.context,
+      listener,
+      { host },
+      (next) => new ResumableSocket(this.router, next, false),
+    )
+    if (tcp !== undefined) connection.socket.useTcp(tcp)
     this.#addPending(connection, this.context.unauthenticated)
-    return connection
+    return connection.socket
   }
 
   /** Ends the session with the member at an address. A session with its successor, which is not a member yet, stays. */
@@ -118,6 +146,9 @@ export class ConnectionPool implements SessionPool {
   }
 
   close(): void {
+    this.router.close()
+    // the last records of a tunnel pass through the connection to its relay
+    for (const session of this.#sessions.values()) if (session.route !== undefined) session.release()
     for (const session of this.#sessions.values()) session.release()
     for (const connection of this.#pending.keys()) connection.release()
     this.#cancelTick?.()
@@ -125,10 +156,14 @@ export class ConnectionPool implements SessionPool {
 
   // SessionPool implementation
 
-  encodeHello(expected: number): Uint8Array {
+  encodeHello(expected: number, token = 0): Uint8Array {
     const record = this.#codec.encodeView(this.context.directory.ownRecord())
-    const hello = new Uint8Array(varintLength(expected) + record.length)
-    hello.set(record, writeVarint(expected, hello, 0))
+    const numbers = token === 0 ? [expected] : [TOKEN_MARKER + token, expected]
+    const hello = new Uint8Array(numbers.reduce((length, number) => length + varintLength(number), record.length))
+    hello.set(
+      record,
+      numbers.reduce((at, number) => writeVarint(number, hello, at), 0),
+    )
     return hello
   }
 
@@ -136,12 +171,13 @@ export class ConnectionPool implements SessionPool {
   decodeHello({ sender }: Connection, bytes: Uint8Array): Hello {
     const { directory } = this.context
     const reader = new VarintReader(bytes)
-    const expected = reader.next()
+    const first = reader.next()
+    const [token, expected] = first > TOKEN_MARKER ? [first - TOKEN_MARKER, reader.next()] : [0, first]
     const record = Number.isNaN(expected) ? undefined : (this.#codec.decode(reader.rest().slice()) as Alive)
     const instance =
       record?.tag === SWIM_TAGS.alive ? (sender?.signer.instance ?? directory.instanceIn(record)) : undefined
     if (record === undefined || instance === undefined) throw new WireError('ERR_BAD_STREAM', 'invalid hello')
-    return { expected, record, instance }
+    return { expected, token, record, instance }
   }
 
   emit(event: RuntimeEvent): void {
@@ -224,7 +260,7 @@ export class ConnectionPool implements SessionPool {
     this.#seenHandshakes.set(tag, true)
   }
 
-  #onInboundHello(connection: Connection, { expected, record, instance }: Hello): void {
+  #onInboundHello(connection: Connection, { expected, token, record, instance }: Hello): void {
     const { directory, listener } = this.context
     const { peer } = record
     // the dialer learns from this node's hello that it has reached another instance, and closes the connection
@@ -242,6 +278,7 @@ export class ConnectionPool implements SessionPool {
     session.isMember ||= directory.instanceAt(peer) === instance
     this.#inbound++
     this.context.unauthenticated.trust(connection.remoteHost)
+    this.router.identify(connection.socket, peer, token)
     session.adopt(connection)
   }
 

@@ -4,12 +4,13 @@ import { encodeUtf8 } from '../base/utf8.ts'
 import type { PeerId } from '../core/env.ts'
 import { WireError } from '../core/wire-error.ts'
 import { HANDSHAKE_MESSAGE_BYTES, type Handshake, type RecordCipher } from '../host/host.ts'
-import type { Socket, SocketError, SocketListener } from '../host/network.ts'
+import type { SocketError } from '../host/network.ts'
 import type { TransportContext } from './context.ts'
-import { dial } from './dial.ts'
 import { deriveSecret } from './keyring.ts'
 import type { Sender } from './packet-signer.ts'
 import type { PartialMessages } from './receive-queues.ts'
+import type { ResumableListener, ResumableSocket } from './resumable-socket.ts'
+import type { Route } from './tunnel-protocol.ts'
 
 /**
  * The first byte of a persistent connection (`h`). It distinguishes these from memberlist streams, which start with a
@@ -32,6 +33,8 @@ const REFUSALS = [
 
 const EMPTY: Uint8Array = new Uint8Array(0)
 const TAG_BYTES = 16
+/** TLS ends at a relay. In a cluster that has no key, a tunnel's own key exchange keeps its records from the relay. */
+const TUNNEL_KEY = new Uint8Array(32)
 
 // Scratch space, shared by all nodes in the process.
 const slab = new Slab()
@@ -65,12 +68,16 @@ export interface ConnectionListener {
    */
   onHandshake?(message: Uint8Array): void
   /** Returns the hello that a dialer sends. */
-  hello?(): Uint8Array
+  hello?(connection: Connection): Uint8Array
   /** @throws WireError if the hello is invalid */
   onHello(connection: Connection, hello: Uint8Array): void
   /** @throws WireError if the record is invalid */
   onRecord?(connection: Connection, record: Uint8Array): void
   onDrain?(): void
+  onAckDue?(): void
+  /** The connection has stalled and cannot move, but a new one can use this route. */
+  onRoute?(connection: Connection, route: Route): void
+  onDirectPath?(connection: Connection): void
   /** An orderly close has begun, so no more records may be written. */
   onEnding?(connection: Connection): void
   /** The last event. Without a failure, each side has received all records of the other. */
@@ -81,7 +88,8 @@ export interface ConnectionListener {
  * A TCP connection between two hearsay nodes: the handshake, followed by length-prefixed records, which are encrypted
  * if the cluster has a key. An empty record announces an orderly close. See docs/reference/wire.md.
  */
-export class Connection implements SocketListener {
+export class Connection implements ResumableListener {
+  readonly socket: ResumableSocket
   readonly isOutbound: boolean
   /** The peer's IP address, for warnings. */
   readonly remoteHost: string
@@ -99,7 +107,6 @@ export class Connection implements SocketListener {
   /** In strict mode, who has signed the peer's hello. */
   sender: Sender | undefined
   readonly #context: TransportContext
-  readonly #socket: Socket
   #isConnected: boolean
   #handshake: Handshake | undefined
   #cipher: RecordCipher | undefined
@@ -107,17 +114,20 @@ export class Connection implements SocketListener {
   #binding = ''
   #cancelDeadline: (() => void) | undefined
   #hasPeerEnded = false
+  /** The route for a new dial, in case the peer did not get the hello with the token before the connection moved. */
+  #fallbackRoute: Route | undefined
   /** The first byte of a record's length, or -1. */
   #highByte = -1
   /** A record that spans chunks, and how much of it has arrived. */
   #record: Uint8Array | undefined
   #filled = 0
 
-  /** @param remote - The peer to dial and the key to use, or an accepted socket. */
+  /** @param remote - The peer to dial and the key to use, or the host of an accepted socket. */
   constructor(
     context: TransportContext,
     listener: ConnectionListener,
-    remote: { readonly peer: PeerId; readonly key: Uint8Array | undefined } | { socket: Socket; host: string },
+    remote: { readonly peer: PeerId; readonly key: Uint8Array | undefined } | { readonly host: string },
+    openSocket: (listener: ResumableListener) => ResumableSocket,
   ) {
     const { network } = context.host
     this.#context = context
@@ -126,7 +136,7 @@ export class Connection implements SocketListener {
     this.#isConnected = !this.isOutbound
     this.key = 'peer' in remote ? remote.key : undefined
     this.remoteHost = 'peer' in remote ? network.book.hostOf(remote.peer) : remote.host
-    this.#socket = 'peer' in remote ? dial(context.host, remote.peer, this) : remote.socket
+    this.socket = openSocket(this)
     this.#setDeadline('no connection')
   }
 
@@ -135,13 +145,14 @@ export class Connection implements SocketListener {
     this.state = 'accepted'
     this.wasAccepted = true
     this.#writeHello(hello)
+    this.socket.expectAck()
   }
 
   /** Sends the acceptor's hello as its last record. */
   refuse(hello: Uint8Array): void {
     this.state = 'refused'
     this.#writeHello(hello)
-    this.#socket.end()
+    this.socket.end()
   }
 
   /** Marks the handshake as complete. */
@@ -168,31 +179,31 @@ export class Connection implements SocketListener {
     if (this.state !== 'open') return
     this.state = 'closing'
     this.write(EMPTY)
-    this.#socket.end()
+    this.socket.end()
     this.#setDeadline('no orderly close')
     this.listener.onEnding?.(this)
   }
 
   /** Stops reading. The records of a chunk that has been read are still reported. */
   pause(): void {
-    this.#socket.pause()
+    this.socket.pause()
   }
 
   resume(): void {
-    this.#socket.resume()
+    this.socket.resume()
   }
 
   /** Closes the connection at once. */
   destroy(message: string): void {
     if (this.state === 'closed') return
-    this.#socket.destroy()
+    this.socket.destroy()
     this.#finish({ message, refused: false })
   }
 
   /** Stops using the connection, but leaves the socket to send what has been written. For a node that closes. */
   release(): void {
     if (this.state !== 'open') return this.destroy('the node has closed')
-    this.#socket.end()
+    this.socket.end()
     this.#finish(undefined)
   }
 
@@ -200,7 +211,8 @@ export class Connection implements SocketListener {
     if (this.state === 'closed') return
     this.#isConnected = true
     const label = encodeUtf8(this.#context.label ?? '')
-    this.#handshake = this.key && this.#startHandshake('initiator', this.key, label)
+    const key = this.key ?? this.#tunnelKey
+    this.#handshake = key && this.#startHandshake('initiator', key, label)
     this.#writeHandshake([label.length, ...label, ...(this.#handshake?.write() ?? EMPTY)])
   }
 
@@ -220,6 +232,22 @@ export class Connection implements SocketListener {
     if (this.state === 'open') this.listener.onDrain?.()
   }
 
+  onAckDue(): void {
+    this.listener.onAckDue?.()
+  }
+
+  onRoute(route: Route): void {
+    if (this.socket.route !== undefined) return this.socket.moveTo(route)
+    const hasSentToken = this.state !== 'preamble' && this.state !== 'handshake'
+    if (!this.socket.canMove || !hasSentToken) return this.listener.onRoute?.(this, route)
+    this.#fallbackRoute = route
+    this.socket.moveTo(route)
+  }
+
+  onDirectPath(): void {
+    this.listener.onDirectPath?.(this)
+  }
+
   onEnd(): void {
     if (this.#hasPeerEnded || this.state === 'closed') return
     const isTruncated = this.#highByte >= 0 || this.#record !== undefined
@@ -229,7 +257,17 @@ export class Connection implements SocketListener {
 
   onClose(error?: SocketError): void {
     if (this.state === 'closed') return
+    if (this.state === 'hello' && this.#fallbackRoute !== undefined)
+      return this.listener.onRoute?.(this, this.#fallbackRoute)
     this.#finish(error ?? (this.#hasPeerEnded ? undefined : { message: 'the connection closed', refused: false }))
+  }
+
+  get #reliesOnTls(): boolean {
+    return this.#context.keyring === undefined && this.#context.host.network.certificateExpiresAt !== undefined
+  }
+
+  get #tunnelKey(): Uint8Array | undefined {
+    return this.#reliesOnTls && this.socket.route !== undefined ? TUNNEL_KEY : undefined
   }
 
   /** Consumes some of a chunk and returns the new position. A record within one chunk is not copied. */
@@ -293,17 +331,17 @@ export class Connection implements SocketListener {
 
   /** Handles the dialer's handshake record: its label, and a Noise message if it has a key. */
   #onRequest(record: Uint8Array): void {
-    const { keyring } = this.#context
+    const keys = this.#tunnelKey ? [this.#tunnelKey] : this.#context.keyring?.decryptionKeys
     const label = encodeUtf8(this.#context.label ?? '')
     const message = record.subarray(1 + (record[0] ?? 0))
     if (record.length === 0 || (message.length > 0 && message.length !== HANDSHAKE_MESSAGE_BYTES))
       throw malformed('invalid handshake')
     if (record[0] !== label.length || label.some((byte, i) => byte !== record[1 + i]))
       return this.#refuse('ERR_FOREIGN_LABEL')
-    if (keyring === undefined)
+    if (keys === undefined)
       return message.length > 0 ? this.#refuse('ERR_ENCRYPTED') : this.#respond(undefined, message)
     if (message.length === 0) return this.#refuse('ERR_NOT_ENCRYPTED')
-    for (const key of keyring.decryptionKeys) {
+    for (const key of keys) {
       const handshake = this.#startHandshake('responder', key, label)
       if (!handshake.read(message)) continue
       this.key = key
@@ -322,7 +360,7 @@ export class Connection implements SocketListener {
   #refuse(code: (typeof REFUSALS)[number][0]): void {
     const index = REFUSALS.findIndex(([other]) => other === code)
     this.#writeHandshake([index + 1])
-    this.#socket.end()
+    this.socket.end()
     this.#context.drops.warn(code, `refused a connection: ${REFUSALS[index]?.[1]}`, this.remoteHost)
     this.state = 'refused'
   }
@@ -339,7 +377,7 @@ export class Connection implements SocketListener {
     if (record[0] !== 0 || record.length !== length || handshake?.read(record.subarray(1)) === false)
       throw malformed('invalid handshake')
     this.#endHandshake(handshake)
-    this.#writeHello(this.listener.hello?.() ?? EMPTY)
+    this.#writeHello(this.listener.hello?.(this) ?? EMPTY)
   }
 
   #endHandshake(handshake: Handshake | undefined): void {
@@ -347,6 +385,7 @@ export class Connection implements SocketListener {
     this.#cipher = handshake?.split()
     this.#handshake = undefined
     this.state = 'hello'
+    if (this.#reliesOnTls) this.socket.stopRetaining()
   }
 
   #writeHello(hello: Uint8Array): void {
@@ -376,7 +415,7 @@ export class Connection implements SocketListener {
 
   #send(bytes: Uint8Array): void {
     this.#context.counters.bytesSent += bytes.length
-    this.isWritable = this.#socket.write(bytes)
+    this.isWritable = this.socket.write(bytes)
   }
 
   /** A dialer does not warn about a peer that sends no preamble: that peer merely does not run hearsay. */

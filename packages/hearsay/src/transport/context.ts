@@ -24,6 +24,8 @@ export interface TrafficCounters {
   /** The part of `packetsSent` that used a persistent TCP connection instead of UDP. */
   connectionPacketsSent: number
   connectionPacketsReceived: number
+  /** The bytes that this node has forwarded between members that cannot reach each other. */
+  bytesRelayed: number
 }
 
 /** The state shared by the parts of one node's transport. */

@@ -4,7 +4,7 @@ import type { Message } from '../core/message.ts'
 import { DEFAULT_MAX_MESSAGE_BYTES, type Envelope, type Protocol } from '../core/protocol.ts'
 
 /** The first byte of each type of frame. */
-export const FRAME = { packet: 0, data: 1, credit: 2, ping: 3, pong: 4 } as const
+export const FRAME = { packet: 0, data: 1, credit: 2, ping: 3, pong: 4, ack: 5 } as const
 
 /** Noise's limit on a message, minus the authentication tag. */
 export const MAX_RECORD_BYTES: number = 65_535 - 16

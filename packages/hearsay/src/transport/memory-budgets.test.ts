@@ -69,7 +69,7 @@ describe('a node that receives more large messages than fit in its memory', () =
     const body = new Uint8Array(63 * MIB).fill(7)
     for (const node of stalled) node.raw.send(sink.name, { body })
     await net.advance(20)
-    net.drop('tcp', stalled, [sink])
+    net.drop('tcp', stalled)
     large?.raw.send(sink.name, { id: 1, body: body.subarray(0, 16 * MIB) })
     other?.raw.send(sink.name, { id: 2, body: body.subarray(0, 8 * MIB) })
     small?.raw.send(sink.name, { id: 3, body: body.subarray(0, 100_000) })

@@ -56,6 +56,8 @@ export interface Directory {
   senderOf(instance: number): PeerId | undefined
   /** Returns whether the live member at an address speaks a compatible version of a protocol. */
   speaks(peer: PeerId, protocol: Protocol): boolean
+  /** Returns the live members that speak a protocol. */
+  peers(protocol: Protocol): readonly PeerId[]
   /** Returns whether quarantine is the reason that a member does not speak some protocols. */
   isExcluded?(peer: PeerId): boolean
 }

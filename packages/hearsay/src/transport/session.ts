@@ -10,11 +10,13 @@ import type { Alive } from '../protocols/membership/swim/messages.ts'
 import type { Backpressure } from './backpressure.ts'
 import { Connection, type ConnectionListener, type Failure } from './connection.ts'
 import type { TransportContext } from './context.ts'
-import { FRAME, type Outgoing } from './frames.ts'
+import { FRAME, type Outgoing, writeUint } from './frames.ts'
 import { hasKey } from './keyring.ts'
 import type { Sender } from './packet-signer.ts'
 import { ReceiveQueues, type Recipient } from './receive-queues.ts'
+import type { Router } from './router.ts'
 import { SendQueues } from './send-queues.ts'
+import type { Route } from './tunnel-protocol.ts'
 
 /** How many times per `timeoutMs` the pool calls {@link Session.tick}. */
 export const TICKS_PER_TIMEOUT = 4
@@ -35,6 +37,8 @@ const record = new MsgpackWriter()
 export interface Hello {
   /** The instance id that the sender believes the receiver to have, or 0. */
   readonly expected: number
+  /** The dialer's token for moving the connection to a relay, or 0. */
+  readonly token: number
   readonly record: Alive
   readonly instance: number
 }
@@ -54,7 +58,8 @@ export interface SessionPool {
   readonly context: TransportContext
   readonly listener: PoolListener
   readonly backpressure: Backpressure
-  encodeHello(expected: number): Uint8Array
+  readonly router: Router
+  encodeHello(expected: number, token?: number): Uint8Array
   decodeHello(connection: Connection, bytes: Uint8Array): Hello
   emit(event: RuntimeEvent): void
   flushSoon(session: Session, isUrgent: boolean): void
@@ -91,6 +96,8 @@ export class Session implements ConnectionListener, Recipient {
   #isClosed = false
   /** Whether the peer uses a connection that it dialed in place of datagrams. */
   #isFallback = false
+  /** The next dial, if it is due even without a message to send. */
+  #nextDial: { readonly route?: Route } | undefined
   #isFlushScheduled = false
   #flushedAt = Number.NEGATIVE_INFINITY
   #bytesSinceFlush = 0
@@ -119,6 +126,11 @@ export class Session implements ConnectionListener, Recipient {
     return this.#current !== undefined
   }
 
+  /** The route of the newest connection, unless that is direct. */
+  get route(): Route | undefined {
+    return (this.#current ?? this.#connections.at(-1))?.socket.route
+  }
+
   /** Queues a message, and dials if necessary. Returns false if its queue is full. */
   send(outgoing: Outgoing): boolean {
     this.#sending ??= new SendQueues(this.peer, this.#pool.backpressure, this.#pool.context.sendBudget)
@@ -141,6 +153,14 @@ export class Session implements ConnectionListener, Recipient {
     this.#flushSoon()
   }
 
+  /** Uses the connection at once, so that it moves to a relay if the link is broken. */
+  testPath(): void {
+    if (this.route !== undefined) return
+    if (this.#connections.length === 0) return this.#dial({})
+    this.#current?.socket.suspect()
+    if (this.#current !== undefined) this.ping()
+  }
+
   /** Takes over an inbound connection whose hello has arrived. */
   adopt(connection: Connection): void {
     connection.listener = this
@@ -156,12 +176,16 @@ export class Session implements ConnectionListener, Recipient {
     if (isFinal) this.#sending?.ignoreWindows()
     if (connection === undefined) return
     const mayWrite = (): boolean => connection.isWritable || isFinal
-    while (mayWrite() && this.#fillRecord()) {
+    const now = host.now()
+    while (mayWrite()) {
+      const needsAck = this.#fillRecord(connection.socket.takeAck(now))
+      if (record.length === 0) break
       counters.packetsSent++
       counters.connectionPacketsSent++
       connection.write(record.view())
+      if (needsAck) connection.socket.expectAck()
     }
-    this.#flushedAt = host.now()
+    this.#flushedAt = now
     this.#bytesSinceFlush = 0
   }
 
@@ -229,9 +253,9 @@ export class Session implements ConnectionListener, Recipient {
 
   // ConnectionListener implementation
 
-  hello(): Uint8Array {
+  hello(connection: Connection): Uint8Array {
     const isKnown = this.#pool.context.directory.instanceAt(this.peer) === this.instance
-    return this.#pool.encodeHello(isKnown ? this.instance : 0)
+    return this.#pool.encodeHello(isKnown ? this.instance : 0, connection.isOutbound ? connection.socket.token : 0)
   }
 
   onHello(connection: Connection, bytes: Uint8Array): void {
@@ -239,6 +263,7 @@ export class Session implements ConnectionListener, Recipient {
     if (this.instance !== 0 && hello.instance !== this.instance)
       return connection.destroy('another instance is running at this address')
     this.instance = hello.instance
+    connection.socket.expectAck(0)
     this.#mustPong = true // the acceptor waits for a first record, even if nothing is queued
     this.#use(connection)
     for (const other of this.#connections) if (other.state === 'identified') other.destroy('both nodes dialed')
@@ -260,6 +285,7 @@ export class Session implements ConnectionListener, Recipient {
       connection.pause()
     }
     if (connection !== this.#current) return
+    if (connection.socket.route !== undefined && !this.#isFallback) this.#setFallback(true)
     this.#bytesSinceFlush += bytes.length
     // on a slow link, a ping would take too long to get here
     if (this.#bytesSinceFlush >= PROGRESS_BYTES && host.now() - this.#flushedAt > backpressure.checkMs) this.#pong()
@@ -273,6 +299,22 @@ export class Session implements ConnectionListener, Recipient {
   onDrain(): void {
     if (this.#stalledTicks > 0) this.#stalledTicks = 0
     this.flush()
+  }
+
+  onAckDue(): void {
+    this.onCreditDue()
+  }
+
+  onRoute(connection: Connection, route: Route): void {
+    this.#nextDial = { route }
+    connection.destroy('the direct path is broken')
+  }
+
+  /** The end that has found the direct path dials, because a firewall may still block dials in the other direction. */
+  onDirectPath(connection: Connection): void {
+    if (connection !== this.#current) return
+    this.#nextDial = {}
+    connection.end()
   }
 
   onEnding(connection: Connection): void {
@@ -292,7 +334,7 @@ export class Session implements ConnectionListener, Recipient {
       // if another connection is open, an unused one is merely left over from dialing at the same time
       if (connection.wasOpen || (connection.wasAccepted && this.#current === undefined)) this.#reportLoss()
       const isDialFailed = connection.isOutbound && !connection.wasOpen && this.#connections.length === 0
-      if (isStalled || isDialFailed) this.#dropUnsent('ERR_UNREACHABLE', failure)
+      if (isStalled || (isDialFailed && this.#nextDial === undefined)) this.#dropUnsent('ERR_UNREACHABLE', failure)
     }
     this.onEnding(connection)
     this.#connect()
@@ -360,6 +402,7 @@ export class Session implements ConnectionListener, Recipient {
   /** Handles a frame. Returns whether it confirms that the peer is reading. */
   #onFrame(connection: Connection, reader: VarintReader): boolean {
     const type = reader.next()
+    if (type === FRAME.data || type === FRAME.packet) connection.socket.oweAck()
     if (type === FRAME.data) {
       const { protocols, loop, receiveBudget } = this.#pool.context
       this.#idleTicks = 0
@@ -376,8 +419,14 @@ export class Session implements ConnectionListener, Recipient {
       if (connection !== this.#current) return false
       this.#sending?.credit(queue, bytes)
       this.#pool.backpressure.reset(this.peer)
-    } else if (type === FRAME.ping) this.#pong()
-    else if (type !== FRAME.pong) throw new WireError('ERR_BAD_STREAM', `unknown frame type ${type}`)
+    } else if (type === FRAME.ack) {
+      const bytes = reader.next()
+      if (Number.isNaN(bytes)) throw truncated()
+      connection.socket.onAck(bytes)
+    } else if (type === FRAME.ping) {
+      connection.socket.oweAck(0)
+      this.#pong()
+    } else if (type !== FRAME.pong) throw new WireError('ERR_BAD_STREAM', `unknown frame type ${type}`)
     return type === FRAME.credit || type === FRAME.pong
   }
 
@@ -386,9 +435,14 @@ export class Session implements ConnectionListener, Recipient {
     this.onCreditDue()
   }
 
-  /** Assembles the next record. Returns false if there is nothing to send. */
-  #fillRecord(): boolean {
+  /** Assembles the next record. Returns whether the peer must acknowledge it. */
+  #fillRecord(ackBytes: number): boolean {
+    const isPing = this.#mustPing
     record.truncate(0)
+    if (ackBytes > 0) {
+      record.byte(FRAME.ack)
+      writeUint(record, ackBytes)
+    }
     if (this.#mustPing) record.byte(FRAME.ping)
     if (this.#mustPong) record.byte(FRAME.pong)
     this.#mustPing = this.#mustPong = false
@@ -396,8 +450,9 @@ export class Session implements ConnectionListener, Recipient {
       this.#receiving?.writeCredit(record)
       this.#mustCredit = this.#receiving?.owesCredit === true
     }
+    const controlBytes = record.length
     this.#sending?.fill(record)
-    return record.length > 0
+    return isPing || record.length > controlBytes
   }
 
   /** A busy connection waits for the next turn of the event loop, to batch more messages. A quiet one does not. */
@@ -415,6 +470,7 @@ export class Session implements ConnectionListener, Recipient {
     for (const older of this.#connections.slice(0, this.#connections.indexOf(connection)))
       older.destroy('the peer has opened a new connection')
     this.#current = connection
+    this.#nextDial = undefined
     this.#stalledTicks = this.#sending?.isEmpty === false ? 0 : -1
     this.#idleTicks = 0
     if (this.#stalledTicks === 0) this.#flushSoon()
@@ -430,11 +486,18 @@ export class Session implements ConnectionListener, Recipient {
     const dial = this.#connections.find(({ isOutbound, wasOpen }) => isOutbound && !wasOpen)
     if (dial?.state === 'hello' && context.directory.instance < this.instance) return
     const offered = this.#connections.filter(({ state }) => state === 'identified')
-    for (const connection of offered) connection.accept(this.hello())
+    for (const connection of offered) connection.accept(this.hello(connection))
     if (offered.length > 0) dial?.destroy('the peer dialed at the same time')
-    if (this.#connections.length > 0 || this.#sending?.isEmpty !== false) return
-    const key = context.peerKeys.get(this.peer) ?? context.keyring?.keys[0]
-    this.#connections = [new Connection(context, this, { peer: this.peer, key })]
+    const isNeeded = this.#nextDial !== undefined || this.#sending?.isEmpty === false
+    if (this.#connections.length === 0 && isNeeded) this.#dial(this.#nextDial ?? {})
+  }
+
+  #dial({ route }: { readonly route?: Route }): void {
+    const { context, router } = this.#pool
+    const { peer } = this
+    const key = context.peerKeys.get(peer) ?? context.keyring?.keys[0]
+    this.#nextDial = undefined
+    this.#connections = [new Connection(context, this, { peer, key }, (next) => router.connect(peer, next, route))]
   }
 
   #reportLoss(): void {

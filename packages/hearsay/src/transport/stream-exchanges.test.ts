@@ -63,6 +63,7 @@ function setUp() {
       outcomes.push(`${book.describe(from)} ${text}`)
     },
     onUndeliverable: (to, _message, { message }) => outcomes.push(`${book.describe(to)} ${message}`),
+    onUnreachable() {},
     onConnection: () => expect.unreachable(),
   })
   const dial = (message: Message): (typeof dials)[number] => {

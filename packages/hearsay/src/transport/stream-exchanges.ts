@@ -20,10 +20,15 @@ const DIAL_LIMITS: SocketLimits = {
   maxSocketsPerHost: Number.POSITIVE_INFINITY,
 }
 
+/** A TCP ping that has not connected by then is a sign of a broken link. */
+const SLOW_DIAL_MS = 500
+
 /** Receives the output of {@link StreamExchanges}. */
 export interface StreamListener {
   onMessage(from: PeerId, message: Message): void
   onUndeliverable(to: PeerId, message: Message, error: SocketError): void
+  /** A TCP ping has failed to connect, or is slow to. */
+  onUnreachable(peer: PeerId): void
   /** A peer opened a persistent connection. Returns the socket's new listener. */
   onConnection(socket: Socket, host: string): SocketListener
 }
@@ -127,7 +132,10 @@ export class StreamExchanges {
     const reader = this.#codec.reader('dialer')
     const startedAt = host.now()
     const isOneWay = message.tag === SWIM_TAGS.userData
+    const onUnreachable = (): void => this.#listener.onUnreachable(to)
+    let cancelSlowDial = message.tag === SWIM_TAGS.streamPing ? host.schedule(SLOW_DIAL_MS, onUnreachable) : undefined
     const abort = (): void => {
+      cancelSlowDial?.()
       this.#dials.delete(abort)
       this.#dialing.release(slot)
       deadline.cancel()
@@ -136,6 +144,7 @@ export class StreamExchanges {
     }
     const finish = (reason: string | undefined, refused = false, response?: Message): void => {
       if (!this.#dials.has(abort)) return
+      if (cancelSlowDial !== undefined) onUnreachable()
       abort()
       if (message.tag === SWIM_TAGS.pushPull)
         this.#durations[reason === undefined ? 'answered' : 'failed'].add(host.now() - startedAt)
@@ -155,6 +164,8 @@ export class StreamExchanges {
     const socket = host.network.connect(to, {
       onConnect: () => {
         if (!this.#dials.has(abort)) return
+        cancelSlowDial?.()
+        cancelSlowDial = undefined
         deadline.extend()
         this.#write(socket, this.#codec.encode(message, 'dialer', keyring && signer?.wrap(keyring, 'stream', to)))
         if (isOneWay) socket.end()

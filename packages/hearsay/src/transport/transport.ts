@@ -40,17 +40,21 @@ import { MessageCounts, type MessageTotals } from './message-counts.ts'
 import { detachSignature, PacketSigner, type Sender } from './packet-signer.ts'
 import { PathMtu } from './path-mtu.ts'
 import type { DrainOptions, Finding, TransportOptions } from './ports.ts'
+import type { RelayedMember } from './router.ts'
 import { DeliveryLoop } from './scheduler.ts'
 import { MAX_PACKET_BYTES } from './send-queues.ts'
 import { SocketBudget, UNAUTHENTICATED_LIMITS } from './socket-budget.ts'
 import type { Storm } from './storm-api.ts'
 import { StormControl } from './storm-control.ts'
 import { StreamExchanges } from './stream-exchanges.ts'
+import { TUNNEL_PROTOCOL, type TunnelMessage } from './tunnel-protocol.ts'
 
 /** A node's traffic since it started. */
 export interface TransportStats extends Readonly<TrafficCounters> {
   /** The number of peers to which a persistent connection is open now. */
   readonly connections: number
+  /** The members that this node reaches only through other members now. */
+  readonly relayed: readonly RelayedMember[]
   /** Input that was discarded, by error code. */
   readonly dropped: Readonly<Record<string, number>>
   /** Messages that could not be sent, by error code. A few are normal whenever a member fails. */
@@ -157,12 +161,15 @@ export class NodeTransport {
       onPacket: (from, bytes, sender) => this.#admitPacket(from, bytes, 'connection', sender),
       onEnvelope: (from, protocol, reader) => this.#onEnvelope(from, protocol, reader, 'connection'),
       onEvent: (event) => this.#emitLater(event),
+      send: (to, message, needsConnection) =>
+        this.#sendEnvelope(to, envelope(TUNNEL_PROTOCOL, message), needsConnection || !network.hasDatagrams),
     })
     const streamCodec = new StreamCodec({ ...wire, cipher: (keyring && signer?.wrap(keyring, 'stream')) ?? keyring })
     this.#streams = new StreamExchanges(context, streamCodec, {
       onMessage: (from, message) => this.#deliver(from, message, 'stream', signer?.lastSender),
       onUndeliverable: (to, message, { message: reason, refused }) =>
         listener.onEvent({ type: 'undeliverable', to, message, reason, refused }),
+      onUnreachable: (peer) => this.#pool.testPath(peer),
       onConnection: (socket, remoteHost) => this.#pool.accept(socket, remoteHost),
     })
   }
@@ -170,6 +177,11 @@ export class NodeTransport {
   /** Whether a storm is in progress. */
   get isOverloaded(): boolean {
     return this.#context.control.state.isActive
+  }
+
+  /** The members whose connections pass through other members. */
+  get relayed(): readonly RelayedMember[] {
+    return this.#pool.router.relayed
   }
 
   /** Starts receiving. */
@@ -256,6 +268,7 @@ export class NodeTransport {
     return {
       ...this.#context.counters,
       connections: this.#pool.openCount,
+      relayed: this.relayed,
       dropped: this.#context.drops.counts,
       unsent: this.#context.unsent.counts,
       ...(certificateExpiresAt !== undefined && { certificateExpiresAt }),
@@ -266,10 +279,16 @@ export class NodeTransport {
     }
   }
 
-  /** Returns a finding for each kind of drop that has continued for a minute, and for a path that loses large datagrams. */
+  /** Returns a finding for each kind of drop that has continued for a minute, a path that loses large datagrams, and broken links. */
   findings(): Finding[] {
     const { drops, unsent, control } = this.#context
-    return [...drops.findings, ...unsent.findings, ...control.findings, ...this.#pathMtu.findings]
+    return [
+      ...drops.findings,
+      ...unsent.findings,
+      ...control.findings,
+      ...this.#pathMtu.findings,
+      ...this.#pool.router.findings,
+    ]
   }
 
   /** Hands the queued messages to the open sockets and stops. The host closes the sockets. */
@@ -482,6 +501,8 @@ export class NodeTransport {
     const { tag } = message.tag === PACKET ? ((message as Packet).parts.at(-1) ?? message) : message
     control.count(control.senderAt(from), tag)
     this.#received.add(message, channel)
+    if (message.tag >>> 8 === TUNNEL_PROTOCOL.id)
+      return this.#pool.router.onMessage(from, (message as Envelope).message as TunnelMessage)
     this.#replyPeer = channel === 'connection' ? from : undefined
     try {
       this.#context.listener.onMessage(from, message, sender)
@@ -520,5 +541,6 @@ function newCounters(): TrafficCounters {
     streamsRejected: 0,
     connectionPacketsSent: 0,
     connectionPacketsReceived: 0,
+    bytesRelayed: 0,
   }
 }

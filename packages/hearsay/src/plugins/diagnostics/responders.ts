@@ -31,7 +31,11 @@ export function handleDiagnosticQueries(
 ): void {
   const { node, host } = context
   const startedAt = host.wallClock()
-  queries.handle(SURVEY, (_payload, maxBytes) => encodeIfFits(buildSurvey(context, startedAt, partition), maxBytes))
+  queries.handle(SURVEY, (_payload, maxBytes) => {
+    const survey = buildSurvey(context, startedAt, partition)
+    const names = node.stats().relayed.map(({ member }) => member)
+    return encodeLargestPrefix(names, (relayed) => ({ ...survey, relayed }), maxBytes)
+  })
   queries.handle(VIEW, (payload, maxBytes) => respondWithView(node, payload, maxBytes))
   queries.handle(OPINION, (payload, maxBytes) => respondWithOpinion(node, history, payload, maxBytes))
 }
@@ -87,7 +91,12 @@ export function respondWithReport(
   history: MemberHistoryLog,
   payload: Uint8Array,
 ): string {
-  const describe = (name: string) => ({ status: node.member(name)?.status ?? null, lastAck: history.get(name).lastAck })
+  const { relayed } = node.stats()
+  const describe = (name: string) => ({
+    status: node.member(name)?.status ?? null,
+    lastAck: history.get(name).lastAck,
+    via: relayed.find(({ member }) => member === name)?.via,
+  })
   const members = (JSON.parse(decodeUtf8(payload)) as string[]).slice(0, MAX_REPORTED).map(describe)
   const acks = node.members().flatMap(({ name }) => {
     const { lastAck } = history.get(name)

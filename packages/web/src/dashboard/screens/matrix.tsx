@@ -61,8 +61,10 @@ function Views({ rows }: { readonly rows: readonly MatrixRow[] }) {
   const disputed = names.filter((_, i) => new Set(responded.map(({ statuses }) => keyOf(statuses[i]))).size > 1).length
   const verdict = disputed === 0 ? 'all views agree' : `views differ for ${count(disputed, 'member')}`
   const cell = (row: number, column: number): Cell => {
-    const { outcome, statuses } = rows[row] as MatrixRow
+    const { outcome, statuses, relays } = rows[row] as MatrixRow
     const status = statuses[column] ?? null
+    const via = relays[column] ?? []
+    if (status === 'alive' && via.length > 0) return { tone: 'teal', text: `via ${via.join(', ')}` }
     return NO_REPORT[outcome] ?? { tone: status === null ? 'violet' : STATUS_TONES[status], text: status ?? 'unknown' }
   }
   return (
@@ -73,6 +75,7 @@ function Views({ rows }: { readonly rows: readonly MatrixRow[] }) {
             label: label === 'left' ? 'no report, or left' : label,
             tone,
           })),
+          { label: 'alive, through a relay', tone: 'teal' },
           { label: 'unknown', tone: 'violet' },
         ]}
       />

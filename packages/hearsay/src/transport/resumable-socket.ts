@@ -1,0 +1,397 @@
+import { Fifo } from '../base/fifo.ts'
+import type { PeerId } from '../core/env.ts'
+import type { Host } from '../host/host.ts'
+import type { Socket, SocketError, SocketListener } from '../host/network.ts'
+import { MAX_SEGMENT_BYTES, type Route, type Segment, TUNNEL_TAGS, type TunnelMessage } from './tunnel-protocol.ts'
+
+/** An acknowledgment travels with other records, at most this often. */
+const ACK_INTERVAL_MS = 500
+const ACK_INTERVAL_BYTES = 65_536
+/** An acknowledgment that no other record has carried by then gets a record of its own. */
+const ACK_DELAY_MS = 1250
+/** How long each kind of path may make no progress before it counts as stalled. */
+const STALL_MS = { dial: 250, direct: 1750, tunnel: 1000 }
+/** How long the error of a dial waits for a relay. A refusal usually means that the process has exited. */
+const DIAL_ERROR_MS = { refused: 250, other: 1000 }
+/** The limit on a tunnel's unacknowledged bytes, and thereby on what one connection costs a relay per direction. */
+const MAX_WINDOW_BYTES = 256 * 1024
+/** More than TCP's buffers hold. A connection whose peer acknowledges too little can no longer move. */
+const MAX_RETAINED_BYTES = 16 * 2 ** 20
+
+const NO_BYTES = new Uint8Array(0)
+const RESET: SocketError = { message: 'the peer has reset the relayed connection', refused: false }
+
+/** Receives the events of a {@link ResumableSocket}. */
+export interface ResumableListener extends SocketListener {
+  /** The peer is waiting for the result of {@link ResumableSocket.takeAck}. */
+  onAckDue(): void
+  /** The socket has stalled, and a route to the peer has been found. */
+  onRoute(route: Route): void
+  /** The socket is a tunnel, and the direct path works again. */
+  onDirectPath(): void
+}
+
+/** The services that a socket gets from the router of its node. */
+export interface SocketRouter {
+  readonly host: Pick<Host, 'now' | 'defer'>
+  readonly isClosed: boolean
+  send(message: TunnelMessage): void
+  /** Has {@link ResumableSocket.tick} called until it returns false. */
+  watch(socket: ResumableSocket): void
+  /** Starts a search for a route at once. Returns false if there cannot be one. */
+  onDialFailed(socket: ResumableSocket): boolean
+  remove(socket: ResumableSocket): void
+}
+
+/**
+ * A byte stream that can move from its TCP socket to a tunnel through other members, and between tunnels, without losing
+ * or repeating a byte. It keeps what it has written until the peer acknowledges it, and sends that again after a move.
+ * The connection above it, with its encryption, continues unchanged.
+ */
+export class ResumableSocket implements Socket, SocketListener {
+  /** The random id that both ends know, or 0 if the peer cannot use tunnels. */
+  token = 0
+  peer: PeerId | undefined
+  /** Undefined while the socket uses TCP. */
+  route: Route | undefined
+  readonly listener: ResumableListener
+  readonly #router: SocketRouter
+  readonly #isDialer: boolean
+  #tcp: Socket | undefined
+  #state: 'dialing' | 'open' | 'closed'
+  #dialError: { readonly error: SocketError; readonly dueAt: number } | undefined
+  #epoch = 0
+  /** The unacknowledged bytes. Those in `#unsent` follow the others, and wait for room in the tunnel's window. */
+  #inFlight = new Fifo<Uint8Array>()
+  #unsent = new Fifo<Uint8Array>()
+  #isRetaining = true
+  // Offsets in the outgoing stream. Its end counts as one byte.
+  #written = 0
+  #transmitted = 0
+  #acked = 0
+  #ackedInRecords = 0
+  /** On TCP, the offset that the peer must acknowledge soon. */
+  #awaited = 0
+  #progressAt = 0
+  #windowBytes = MAX_SEGMENT_BYTES
+  #isEnded = false
+  #needsDrain = false
+  // Offsets in the incoming stream.
+  #received = 0
+  #read = 0
+  #reported = 0
+  #reportedAt = Number.NEGATIVE_INFINITY
+  #ackDueAt = Number.POSITIVE_INFINITY
+  readonly #inbox = new Fifo<Uint8Array | 'end'>()
+  #hasPeerEnded = false
+  #isPaused = false
+  #isReadScheduled = false
+  #owesSegment = false
+
+  constructor(router: SocketRouter, listener: ResumableListener, isDialer: boolean) {
+    this.#router = router
+    this.listener = listener
+    this.#isDialer = isDialer
+    this.#state = isDialer ? 'dialing' : 'open'
+  }
+
+  /** Whether every unacknowledged byte is still there to be sent again. */
+  get canMove(): boolean {
+    return this.#isRetaining
+  }
+
+  /** Whether the dial has failed, and only waits for a relay. */
+  get hasDialFailed(): boolean {
+    return this.#dialError !== undefined
+  }
+
+  useTcp(tcp: Socket): void {
+    this.#tcp = tcp
+  }
+
+  /** Continues the stream through a tunnel. The TCP socket stays open until the peer has moved too, or it would see an error. */
+  moveTo(route: Route): void {
+    this.#epoch += this.#epoch % 2 === Number(this.#isDialer) ? 2 : 1 // the ends never choose the same epoch
+    this.#useRoute(route)
+    if (this.#state !== 'dialing') return this.#transmit()
+    this.#state = 'open'
+    this.#router.host.defer(() => this.listener.onConnect())
+  }
+
+  /** Makes the socket stall unless the peer acknowledges everything up to an offset in time. */
+  expectAck(offset: number = this.#written): void {
+    if (this.token === 0) return
+    if (!this.#isAwaiting) this.#progressAt = this.#router.host.now()
+    this.#awaited = offset
+    this.#router.watch(this)
+  }
+
+  /** Shortens the wait for the next acknowledgment, because there are other signs of a broken link. */
+  suspect(): void {
+    this.expectAck(this.#written + 1)
+    this.#progressAt = Math.min(this.#progressAt, this.#router.host.now() - STALL_MS.direct + STALL_MS.dial)
+  }
+
+  /** Notes that the peer expects an acknowledgment of what has been read. */
+  oweAck(delayMs: number = ACK_DELAY_MS): void {
+    if (this.token === 0 || this.route !== undefined || (delayMs > 0 && Number.isFinite(this.#ackDueAt))) return
+    this.#ackDueAt = this.#router.host.now() + delayMs
+    this.#router.watch(this)
+  }
+
+  /** Returns the number of bytes that the next record should acknowledge, which may be 0. */
+  takeAck(now: number): number {
+    const bytes = this.#read - this.#reported
+    const isDue = now >= this.#ackDueAt || now - this.#reportedAt >= ACK_INTERVAL_MS || bytes >= ACK_INTERVAL_BYTES
+    if (this.token === 0 || this.route !== undefined || !isDue) return 0
+    this.#reported = this.#read
+    this.#reportedAt = now
+    this.#ackDueAt = Number.POSITIVE_INFINITY
+    return bytes
+  }
+
+  /** Handles an acknowledgment in one of the peer's records. */
+  onAck(bytes: number): void {
+    this.#acknowledge((this.#ackedInRecords += bytes))
+  }
+
+  /** Frees the retained bytes of a socket that will never move. */
+  stopRetaining(): void {
+    if (this.route !== undefined) return
+    this.#isRetaining = false
+    this.#inFlight.clear()
+  }
+
+  isStalled(now: number): boolean {
+    const path = this.route === undefined ? (this.#state === 'dialing' ? 'dial' : 'direct') : 'tunnel'
+    return this.hasDialFailed || (this.#isAwaiting && now - this.#progressAt >= STALL_MS[path])
+  }
+
+  /** Checks the deadlines. Returns whether there are any left. */
+  tick(now: number): boolean {
+    if (this.#dialError !== undefined && now >= this.#dialError.dueAt) this.#close(this.#dialError.error)
+    else if (now >= this.#ackDueAt) this.listener.onAckDue()
+    if (this.#state === 'closed') return false
+    if (this.route !== undefined || this.#isAwaiting || Number.isFinite(this.#ackDueAt)) return true
+    // the last few bytes can stay for long, and are views of large shared buffers
+    if (this.#inFlight.length > 0) this.#inFlight.push(take(this.#inFlight, Number.POSITIVE_INFINITY).slice())
+    return false
+  }
+
+  onSegment({ route, epoch, offset, ack, isLast, bytes }: Segment): void {
+    if (!this.#isRetaining) return
+    this.#tcp?.destroy()
+    this.#tcp = undefined
+    this.#acknowledge(ack)
+    if (epoch > this.#epoch || this.route === undefined) {
+      this.#epoch = epoch
+      this.#useRoute(route.toReversed())
+    }
+    const hasRoom = !this.#isPaused || this.#received - this.#read < MAX_WINDOW_BYTES
+    if (offset <= this.#received && hasRoom && !this.#hasPeerEnded) {
+      const fresh = bytes.slice(this.#received - offset)
+      if (fresh.length > 0) this.#inbox.push(fresh)
+      if (isLast) this.#inbox.push('end')
+      this.#hasPeerEnded = isLast
+      this.#received += fresh.length + Number(isLast)
+    }
+    this.#owesSegment ||= bytes.length > 0 || isLast
+    this.#scheduleRead()
+  }
+
+  /** The peer has closed its end of the tunnel. What it sent before is still read. */
+  onReset(): void {
+    if (this.route === undefined) return
+    this.#router.host.defer(() => this.#close(this.#acked < this.#written - Number(this.#isEnded) ? RESET : undefined))
+  }
+
+  // Socket implementation
+
+  write(bytes: Uint8Array): boolean {
+    if (this.#state !== 'open' || this.#isEnded) return true
+    this.#written += bytes.length
+    if (this.route === undefined) {
+      if (this.#isRetaining) this.#inFlight.push(bytes)
+      if (this.#written - this.#acked > MAX_RETAINED_BYTES) this.stopRetaining()
+      return (this.#tcp as Socket).write(bytes)
+    }
+    this.#unsent.push(bytes)
+    this.#transmit()
+    this.#needsDrain = this.#unsent.length > 0
+    return !this.#needsDrain
+  }
+
+  end(): void {
+    if (this.#state !== 'open' || this.#isEnded) return
+    this.#isEnded = true
+    this.#written++
+    if (this.route !== undefined) return this.#transmit()
+    this.expectAck()
+    this.#tcp?.end()
+  }
+
+  destroy(): void {
+    if (this.#state === 'closed') return
+    if (this.route !== undefined) this.#router.send({ tag: TUNNEL_TAGS.reset, route: this.route, token: this.token })
+    this.#release()
+  }
+
+  pause(): void {
+    this.#isPaused = true
+    this.#tcp?.pause()
+  }
+
+  resume(): void {
+    this.#isPaused = false
+    this.#tcp?.resume()
+    if (this.route !== undefined) this.#scheduleRead()
+  }
+
+  // SocketListener implementation, for the TCP socket. Its events no longer count after a move.
+
+  onConnect(): void {
+    if (this.#state !== 'dialing') return
+    this.#state = 'open'
+    this.#progressAt = this.#router.host.now()
+    this.listener.onConnect()
+  }
+
+  onData(chunk: Uint8Array): void {
+    if (this.route !== undefined) return
+    this.#received = this.#read += chunk.length
+    this.listener.onData(chunk)
+  }
+
+  onDrain(): void {
+    if (this.route === undefined) this.listener.onDrain()
+  }
+
+  onEnd(): void {
+    if (this.route !== undefined) return
+    this.#hasPeerEnded = true
+    this.#received = ++this.#read
+    this.listener.onEnd()
+  }
+
+  onClose(error?: SocketError): void {
+    if (this.route !== undefined || this.#state === 'closed') return
+    if (this.#state !== 'dialing' || error === undefined) return this.#close(error)
+    const dueAt = this.#router.host.now() + DIAL_ERROR_MS[error.refused ? 'refused' : 'other']
+    this.#dialError = { error, dueAt }
+    if (!this.#router.onDialFailed(this)) this.#close(error)
+  }
+
+  get #isAwaiting(): boolean {
+    return this.#acked < (this.route === undefined ? this.#awaited : this.#transmitted)
+  }
+
+  /** Starts again from the last acknowledged byte, slowly, in case the old route was merely congested. */
+  #useRoute(route: Route): void {
+    for (const chunk of this.#unsent) this.#inFlight.push(chunk)
+    this.#unsent = this.#inFlight
+    this.#inFlight = new Fifo()
+    this.#transmitted = this.#acked
+    this.#windowBytes = MAX_SEGMENT_BYTES
+    this.#ackDueAt = Number.POSITIVE_INFINITY
+    this.#needsDrain = true
+    this.#owesSegment = this.#state === 'open'
+    this.route = route
+    this.#router.watch(this)
+    this.#scheduleRead()
+  }
+
+  #acknowledge(offset: number): void {
+    let bytes = Math.min(offset, this.#written) - this.#acked
+    if (!(bytes > 0)) return
+    this.#acked += bytes
+    this.#transmitted = Math.max(this.#transmitted, this.#acked)
+    this.#progressAt = this.#router.host.now()
+    this.#windowBytes = Math.min(this.#windowBytes + bytes, MAX_WINDOW_BYTES)
+    for (const chunks of [this.#inFlight, this.#unsent]) bytes -= discard(chunks, bytes)
+  }
+
+  /** Sends as many segments as the window allows. A node that is closing sends everything. */
+  #transmit(): void {
+    const { route, token } = this
+    while (route !== undefined && this.#state === 'open') {
+      const isWindowOpen = this.#transmitted - this.#acked < this.#windowBytes || this.#router.isClosed
+      const hasMore = isWindowOpen && this.#transmitted < this.#written
+      if (!hasMore && !this.#owesSegment) return
+      if (!this.#isAwaiting) this.#progressAt = this.#router.host.now()
+      const offset = this.#transmitted
+      const bytes = hasMore ? take(this.#unsent, MAX_SEGMENT_BYTES) : NO_BYTES
+      const isLast = hasMore && this.#isEnded && this.#unsent.length === 0
+      const isFirst = this.#isDialer && offset === 0 && this.#received === 0
+      if (bytes.length > 0) this.#inFlight.push(bytes)
+      this.#transmitted += bytes.length + Number(isLast)
+      this.#owesSegment = false
+      const position = { epoch: this.#epoch, offset, ack: this.#read }
+      this.#router.send({ tag: TUNNEL_TAGS.segment, route, token, ...position, isFirst, isLast, bytes })
+    }
+  }
+
+  /** Segments arrive inside the delivery loop, which the connection must not enter again. */
+  #scheduleRead(): void {
+    if (this.#isReadScheduled) return
+    this.#isReadScheduled = true
+    this.#router.host.defer(() => {
+      this.#isReadScheduled = false
+      this.#readInbox()
+      this.#transmit()
+      if (this.#isEnded && this.#acked === this.#written && this.#hasPeerEnded && this.#inbox.length === 0)
+        return this.#close(undefined)
+      if (this.#state !== 'open' || !this.#needsDrain || this.#unsent.length > 0) return
+      this.#needsDrain = false
+      this.listener.onDrain()
+    })
+  }
+
+  #readInbox(): void {
+    while (this.#state === 'open' && !this.#isPaused && this.#inbox.length > 0) {
+      const input = this.#inbox.shift() as Uint8Array | 'end'
+      this.#read += input === 'end' ? 1 : input.length
+      this.#owesSegment = true
+      if (input === 'end') this.listener.onEnd()
+      else this.listener.onData(input)
+    }
+  }
+
+  #close(error: SocketError | undefined): void {
+    if (this.#state === 'closed') return
+    this.#release()
+    this.listener.onClose(error)
+  }
+
+  #release(): void {
+    this.#state = 'closed'
+    this.#tcp?.destroy()
+    this.#router.remove(this)
+  }
+}
+
+/** Removes up to `maxBytes` from a queue of chunks, and returns them in one piece. */
+function take(chunks: Fifo<Uint8Array>, maxBytes: number): Uint8Array {
+  const parts: Uint8Array[] = []
+  const joined = discard(chunks, maxBytes, parts)
+  if (parts.length === 1) return parts[0] as Uint8Array
+  const bytes = new Uint8Array(joined)
+  let at = 0
+  for (const part of parts) {
+    bytes.set(part, at)
+    at += part.length
+  }
+  return bytes
+}
+
+/** Removes up to `maxBytes` from a queue of chunks, and returns their number. */
+function discard(chunks: Fifo<Uint8Array>, maxBytes: number, removed?: Uint8Array[]): number {
+  let bytes = 0
+  for (let chunk = chunks.first; chunk !== undefined && bytes < maxBytes; chunk = chunks.first) {
+    const length = Math.min(chunk.length, maxBytes - bytes)
+    if (length < chunk.length) chunks.replaceFirst(chunk.subarray(length))
+    else chunks.shift()
+    removed?.push(chunk.subarray(0, length))
+    bytes += length
+  }
+  return bytes
+}

@@ -1,0 +1,302 @@
+import { BoundedMap } from '../base/bounded-map.ts'
+import { sampleItems } from '../base/rng.ts'
+import type { PeerId } from '../core/env.ts'
+import type { Socket, SocketListener } from '../host/network.ts'
+import type { TransportContext } from './context.ts'
+import { dial } from './dial.ts'
+import type { Finding } from './ports.ts'
+import { type ResumableListener, ResumableSocket, type SocketRouter } from './resumable-socket.ts'
+import { MAX_ROUTE_LENGTH, type Route, TUNNEL_PROTOCOL, TUNNEL_TAGS, type TunnelMessage } from './tunnel-protocol.ts'
+
+const TICK_MS = 250
+/** How often a new TCP connection tests the direct path of a socket that is stalled or relayed. */
+const CHECK_INTERVAL_MS = 2000
+const CHECK_TIMEOUT_MS = 500
+/** The consecutive checks that must pass before a tunnel is given up, so that a flapping link keeps its relay. */
+const CHECKS_TO_RETURN = 2
+/** The first round of a search asks this many members, and each further round twice as many. */
+const FIRST_ROUND_PROBES = 4
+const MAX_PROBES_PER_TICK = 32
+/** The first rounds are a tick apart, and later ones this long. */
+const SLOW_ROUNDS = { after: 4, intervalMs: 1000 }
+
+const ADVICE = 'check the firewalls and routes between them; the direct connection returns by itself'
+
+/** A member whose connection passes through other members, because the direct path is broken. */
+export interface RelayedMember {
+  /** The name of the member at the other end. */
+  readonly member: string
+  /** The names of the relays, starting with the one next to this node. */
+  readonly via: readonly string[]
+}
+
+/** What a {@link Router} needs from the rest of the transport. */
+export interface RouterListener {
+  send(to: PeerId, message: TunnelMessage, needsConnection: boolean): void
+  /** Returns the route of the connection to a peer, or `undefined` if that is direct or there is none. */
+  routeTo(peer: PeerId): Route | undefined
+  /** Accepts a connection that starts in a tunnel. */
+  accept(relayHost: string): ResumableSocket
+}
+
+/** What is known about the paths of a socket that is stalled or relayed. */
+class Search {
+  readonly nonce: number
+  check: Socket | undefined
+  checkedAt = Number.NEGATIVE_INFINITY
+  isCheckPending = false
+  passedChecks = 0
+  /** Whether a check has failed. */
+  isBroken = false
+  round = 0
+  nextRoundAt = 0
+  /** The relays of a long route that has been found. They may be enough on their own. */
+  shortcuts: Route | undefined
+
+  constructor(nonce: number) {
+    this.nonce = nonce
+  }
+}
+
+/**
+ * Routes connections around broken links, and forwards those of other members (Alfatafta et al., "Toward a Generic Fault
+ * Tolerance Technique for Partial Network Partitioning", OSDI 2020). A relay keeps no state: each message carries its
+ * route, and the two ends repeat what is lost. See README.md.
+ */
+export class Router implements SocketRouter {
+  readonly host: TransportContext['host']
+  isClosed = false
+  readonly #context: TransportContext
+  readonly #listener: RouterListener
+  readonly #sockets = new Map<number, ResumableSocket>()
+  readonly #watched = new Set<ResumableSocket>()
+  readonly #searches = new Map<ResumableSocket, Search>()
+  /** The last round of each search that this node has replied to. One reply per round is enough. */
+  readonly #replied = new BoundedMap<number, number>(256)
+  #probeBudget = MAX_PROBES_PER_TICK
+  #cancelTick: (() => void) | undefined
+
+  constructor(context: TransportContext, listener: RouterListener) {
+    this.host = context.host
+    this.#context = context
+    this.#listener = listener
+  }
+
+  get relayed(): RelayedMember[] {
+    return this.#tunnels().map((route) => this.#describe(route))
+  }
+
+  get findings(): Finding[] {
+    const broken = [...this.#searches].flatMap(([{ route }, { isBroken }]) => (route && isBroken ? [route] : []))
+    return broken.length === 0 ? [] : [{ code: 'ERR_RELAYED', message: this.#explain(broken), advice: ADVICE }]
+  }
+
+  /** Opens a socket to a peer, directly or along a route. */
+  connect(peer: PeerId, listener: ResumableListener, route: Route | undefined): ResumableSocket {
+    const socket = new ResumableSocket(this, listener, true)
+    this.identify(socket, peer, this.#speaks(peer) ? this.#randomId() : 0)
+    if (route === undefined) socket.useTcp(dial(this.host, peer, socket))
+    else socket.moveTo(route)
+    socket.expectAck(Number.POSITIVE_INFINITY) // until the handshake is complete
+    return socket
+  }
+
+  /** Records the peer and the token of a socket. Without a token, it can never move. */
+  identify(socket: ResumableSocket, peer: PeerId, token: number): void {
+    socket.peer = peer
+    if (token === 0 || socket.token !== 0 || this.#sockets.has(token)) return socket.stopRetaining()
+    socket.token = token
+    this.#sockets.set(token, socket)
+  }
+
+  onMessage(from: PeerId, message: TunnelMessage): void {
+    const { route } = message
+    const position = route.indexOf(this.host.network.self)
+    if (position < 1 || route[position - 1] !== from || new Set(route).size < route.length)
+      return this.#context.drops.count('ERR_NO_ROUTE')
+    if (position < route.length - 1) {
+      const isSent = this.#forward(message, position)
+      if (message.tag !== TUNNEL_TAGS.segment) return
+      if (isSent) this.#context.counters.bytesRelayed += message.bytes.length
+      else this.#context.drops.count('ERR_NO_ROUTE')
+    } else if (route.length > 2) this.#receive(from, message)
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.#cancelTick?.()
+    for (const socket of this.#searches.keys()) this.#endSearch(socket)
+  }
+
+  // SocketRouter implementation
+
+  send(message: TunnelMessage): void {
+    this.#forward(message, 0)
+  }
+
+  watch(socket: ResumableSocket): void {
+    this.#watched.add(socket)
+    if (!this.isClosed) this.#cancelTick ??= this.host.schedule(TICK_MS, () => this.#tick())
+  }
+
+  onDialFailed(socket: ResumableSocket): boolean {
+    if (socket.token === 0 || this.isClosed || this.#context.directory.peers(TUNNEL_PROTOCOL).length < 2) return false
+    this.#examine(socket, this.host.now())
+    return true
+  }
+
+  remove(socket: ResumableSocket): void {
+    this.#sockets.delete(socket.token)
+    this.#watched.delete(socket)
+    this.#endSearch(socket)
+  }
+
+  #receive(from: PeerId, message: TunnelMessage): void {
+    const route = message.route.toReversed()
+    if (message.tag === TUNNEL_TAGS.reset) return this.#sockets.get(message.token)?.onReset()
+    if (message.tag === TUNNEL_TAGS.segment) {
+      const { token, isFirst, isLast, bytes } = message
+      if (isFirst && token !== 0 && !this.#sockets.has(token)) {
+        const socket = this.#listener.accept(this.host.network.book.hostOf(from))
+        socket.token = token
+        this.#sockets.set(token, socket)
+      }
+      const socket = this.#sockets.get(token)
+      if (socket === undefined)
+        return bytes.length > 0 || isLast ? this.send({ tag: TUNNEL_TAGS.reset, route, token }) : undefined
+      if (socket.route === undefined) this.#endSearch(socket)
+      socket.onSegment(message)
+    } else if (message.tag === TUNNEL_TAGS.reply) this.#onReply(message.nonce, route)
+    else if (message.round > (this.#replied.get(message.nonce) ?? -1)) {
+      this.#replied.set(message.nonce, message.round)
+      this.send({ ...message, tag: TUNNEL_TAGS.reply, route })
+    }
+  }
+
+  #onReply(nonce: number, route: Route): void {
+    const [socket, search] = [...this.#searches].find(([, other]) => other.nonce === nonce) ?? []
+    if (search === undefined || socket?.peer !== route.at(-1) || socket?.isStalled(this.host.now()) !== true) return
+    if (route.length > 3 && search.shortcuts === undefined) {
+      search.shortcuts = route.slice(1, -1)
+      search.nextRoundAt = 0
+      return this.#probe(socket, route.at(-1) as PeerId, search, this.host.now())
+    }
+    search.shortcuts = undefined
+    if (socket.route === undefined)
+      this.#endSearch(socket) // a link counts as broken only if it stays so after the move
+    else search.round = search.nextRoundAt = 0
+    socket.listener.onRoute(route)
+  }
+
+  /**
+   * Sends a message to the next member of its route. If that member is itself reached through relays, they are inserted
+   * into the route, so that tunnels never nest. Probes are datagrams, so that a search for a dead member opens no connections.
+   */
+  #forward(message: TunnelMessage, position: number): boolean {
+    const relays = this.#listener.routeTo(message.route[position + 1] as PeerId)?.slice(1, -1) ?? []
+    const route = message.route.toSpliced(position + 1, 0, ...relays)
+    const next = route[position + 1] as PeerId
+    const isValid = route.length <= MAX_ROUTE_LENGTH && new Set(route).size === route.length
+    if (!isValid || !this.#speaks(next) || this.#listener.routeTo(next) !== undefined) return false
+    this.#listener.send(next, { ...message, route }, message.tag !== TUNNEL_TAGS.probe)
+    return true
+  }
+
+  #tick(): void {
+    const now = this.host.now()
+    this.#probeBudget = MAX_PROBES_PER_TICK
+    for (const socket of [...this.#watched]) {
+      if (!socket.tick(now)) this.#watched.delete(socket)
+      if (this.#watched.has(socket) && (socket.route !== undefined || socket.isStalled(now))) this.#examine(socket, now)
+      else this.#endSearch(socket)
+    }
+    this.#cancelTick = undefined
+    if (this.#watched.size > 0 && !this.isClosed) this.#cancelTick = this.host.schedule(TICK_MS, () => this.#tick())
+  }
+
+  /** A peer that is paused or slow also stalls a socket, but its host still accepts connections. It needs no relay. */
+  #examine(socket: ResumableSocket, now: number): void {
+    const { peer, route } = socket
+    if (peer === undefined || !this.#speaks(peer)) return this.#endSearch(socket)
+    const search = this.#searches.get(socket) ?? new Search(this.#randomId())
+    this.#searches.set(socket, search)
+    if (search.isCheckPending && now - search.checkedAt >= (route ? CHECK_INTERVAL_MS : CHECK_TIMEOUT_MS)) {
+      if (route !== undefined && !search.isBroken) this.#warn(route)
+      search.isBroken = true
+      search.passedChecks = 0
+    }
+    if (!socket.hasDialFailed && now - search.checkedAt >= CHECK_INTERVAL_MS) this.#check(socket, peer, search)
+    if (!socket.isStalled(now)) search.round = search.nextRoundAt = 0
+    else if (search.isBroken || socket.hasDialFailed || route !== undefined) this.#probe(socket, peer, search, now)
+  }
+
+  #check(socket: ResumableSocket, peer: PeerId, search: Search): void {
+    const onConnect = (): void => {
+      if (search.check !== check) return
+      check.end()
+      search.isCheckPending = false
+      if (++search.passedChecks >= CHECKS_TO_RETURN && socket.route !== undefined) socket.listener.onDirectPath()
+    }
+    const listener: SocketListener = { onConnect, onData() {}, onDrain() {}, onEnd() {}, onClose() {} }
+    search.check?.destroy()
+    const check = this.host.network.connect(peer, listener)
+    Object.assign(search, { check, checkedAt: this.host.now(), isCheckPending: true })
+  }
+
+  /** Asks the relays that already work for other peers, and random members. A relay that has just stalled waits a round. */
+  #probe(socket: ResumableSocket, peer: PeerId, search: Search, now: number): void {
+    const { nonce, round } = search
+    const count = Math.min(FIRST_ROUND_PROBES << Math.min(round, SLOW_ROUNDS.after), MAX_PROBES_PER_TICK)
+    if (now < search.nextRoundAt || this.#probeBudget <= 0) return
+    const isCandidate = (relay: PeerId): boolean =>
+      relay !== peer && (round > 0 || relay !== socket.route?.[1]) && this.#listener.routeTo(relay) === undefined
+    const members = this.#context.directory.peers(TUNNEL_PROTOCOL).filter(isCandidate)
+    const proven = [...(search.shortcuts ?? []), ...this.#tunnels().map((route) => route[1] as PeerId)]
+    const relays = new Set([...proven.filter(isCandidate), ...sampleItems(members, count, () => this.host.random())])
+    for (const relay of [...relays].slice(0, count)) {
+      this.#probeBudget--
+      this.send({ tag: TUNNEL_TAGS.probe, route: [this.host.network.self, relay, peer], nonce, round })
+    }
+    search.nextRoundAt = ++search.round < SLOW_ROUNDS.after ? now : now + SLOW_ROUNDS.intervalMs
+    if (this.#watched.delete(socket)) this.#watched.add(socket) // the others come first when the budget is short
+  }
+
+  #endSearch(socket: ResumableSocket): void {
+    const search = this.#searches.get(socket)
+    if (search === undefined) return
+    search.check?.destroy()
+    search.check = undefined
+    this.#searches.delete(socket)
+  }
+
+  #tunnels(): Route[] {
+    const peers = new Set([...this.#watched].flatMap(({ peer, route }) => (route && peer !== undefined ? peer : [])))
+    return [...peers].map((peer) => this.#listener.routeTo(peer)).filter((route) => route !== undefined)
+  }
+
+  #warn(route: Route): void {
+    const peer = this.host.network.book.describe(route.at(-1) as PeerId)
+    this.#context.listener.onWarning({ code: 'ERR_RELAYED', message: `${this.#explain([route])}: ${ADVICE}`, peer })
+  }
+
+  #explain(routes: readonly Route[]): string {
+    const pairs = routes
+      .map((route) => this.#describe(route))
+      .map(({ member, via }) => `${member} via ${via.join(', ')}`)
+    const rest = pairs.length > 5 ? `, and ${pairs.length - 5} more` : ''
+    return `this node reaches some members only through others (${pairs.slice(0, 5).join('; ')}${rest})`
+  }
+
+  #describe(route: Route): RelayedMember {
+    const names = route.map((peer) => this.#context.directory.nameAt(peer) ?? this.host.network.book.describe(peer))
+    return { member: names.at(-1) as string, via: names.slice(1, -1) }
+  }
+
+  #speaks(peer: PeerId): boolean {
+    return this.#context.directory.speaks(peer, TUNNEL_PROTOCOL)
+  }
+
+  #randomId(): number {
+    return this.host.crypto.randomBytes(6).reduce((id, byte) => id * 256 + byte, 0) || 1
+  }
+}
