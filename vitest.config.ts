@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { dirname, relative, resolve } from 'node:path'
+import { globSync } from 'tinyglobby'
 import { defineConfig, type Plugin, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { ensureBuilt } from './tools/setup/build.mjs'
@@ -26,6 +27,27 @@ const LOOPBACK = [
   'packages/lab/src/{cli,sweep,workers}/**/*.test.ts',
 ]
 
+/**
+ * The tests of `npm test`, which must stay within four minutes on two cores: those that give the most confidence per
+ * second. `npm run test:full` runs all others.
+ */
+const QUICK = [
+  'tools/**/*.test.ts',
+  'packages/hearsay/src/**/*.test.ts',
+  'packages/agent/src/{config,log}/*.test.ts',
+  'packages/agent/src/{consul/consul-api,dns/dns-server}.test.ts',
+  'test/verify/simulation/{whole-node,*vectors}.ts',
+  'test/docs/{readme,settings,metrics}.test.ts',
+  'test/compatibility/wire.test.ts',
+  'test/e2e/cache.test.ts',
+]
+
+/** The exceptions to {@link QUICK}. */
+const SLOW = [
+  'packages/hearsay/src/**/{real-*,fake-timers,accrual}.test.ts',
+  'packages/hearsay/src/platform/{http/*,discovery/*,programs/*,backpressure,exceptions}.test.ts',
+]
+
 /** Sources that tests load from `.build`. The agent and the command lines stay with vitest, so that they can be mocked. */
 const PREBUILT = /^packages\/(?:hearsay\/src|lab\/src(?!\/cli))\/.*(?<!\.test)\.ts$/
 
@@ -49,13 +71,25 @@ const sources: Plugin = {
   },
 }
 
-/** Starts the acceptance checks and the documentation examples first, because they take longest. */
+/** Starts the linters, the acceptance checks and the documentation examples first, because they take longest. */
 class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification): number => (/\/test\/(?:verify|docs|e2e)\//.test(moduleId) ? 0 : 1)
+    const rank = ({ moduleId }: TestSpecification): number =>
+      /\/test\/(?:verify|docs|e2e)\/|\/lint\.test/.test(moduleId) ? 0 : 1
     const group = ({ project: { config } }: TestSpecification): number => config.sequence.groupOrder
     return (await super.sort(files)).toSorted((a, b) => group(a) - group(b) || rank(a) - rank(b))
   }
+}
+
+/**
+ * Returns the files that the current suite leaves out. `HEARSAY_SUITE` is `quick` or `full`. It is not set when tests are
+ * selected by their path, so that any test can be.
+ */
+function otherSuite(include: readonly string[]): string[] {
+  const suite = process.env['HEARSAY_SUITE']
+  if (suite === undefined) return []
+  const quick = new Set(globSync(QUICK, { cwd: ROOT, ignore: SLOW }))
+  return globSync(include, { cwd: ROOT }).filter((file) => quick.has(file) !== (suite === 'quick'))
 }
 
 /** Returns a vitest project with the settings that all suites share. */
@@ -75,13 +109,15 @@ export function project(test: NonNullable<TestProjectInlineConfiguration['test']
   }
 }
 
+const UNIT = ['{packages/*/src,test,tools}/**/*.test.ts', 'test/verify/simulation/*.ts']
+
 const config: ViteUserConfig = defineConfig({
   test: {
     projects: [
       project({
         name: 'unit',
-        include: ['{packages/*/src,test,tools}/**/*.test.ts', 'test/verify/simulation/*.ts'],
-        exclude: [...LOOPBACK, ...INTEROP],
+        include: UNIT,
+        exclude: [...LOOPBACK, ...INTEROP, ...otherSuite(UNIT)],
         isolate: false, // these tests share no state, so each worker loads the modules only once
         maxWorkers: availableParallelism(),
         sequence: { groupOrder: 0 },
@@ -89,7 +125,7 @@ const config: ViteUserConfig = defineConfig({
       project({
         name: 'loopback',
         include: LOOPBACK,
-        exclude: INTEROP,
+        exclude: [...INTEROP, ...otherSuite(LOOPBACK)],
         maxWorkers: 2 * availableParallelism() + 1,
         sequence: { groupOrder: 1 },
       }),

@@ -28,8 +28,15 @@ export class ForkedProcess<Command, Result, Event = never> {
   readonly #pending = new Map<number, Pending<Result>>()
   #lastId = 0
 
-  constructor(script: string, args: readonly string[] = [], onEvent: (event: Event) => void = () => {}) {
-    this.#child = tracked(fork(script, args, { execArgv: ['--expose-gc'] }))
+  /** @param wrapper - A command that runs the rest of its arguments, such as `ip netns exec NAME`. */
+  constructor(
+    script: string,
+    args: readonly string[] = [],
+    onEvent: (event: Event) => void = () => {},
+    wrapper: readonly string[] = [],
+  ) {
+    const [execPath = '', ...execArgv] = [...wrapper, process.execPath, '--expose-gc']
+    this.#child = tracked(fork(script, args, { execPath, execArgv }))
     this.#exited = new Promise((resolve) => this.#child.once('exit', () => resolve()))
     this.#child.on('message', (message: Reply<Result, Event>) => {
       if ('event' in message) onEvent(message.event)

@@ -1,12 +1,7 @@
-import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
-import { freePorts } from '../support/free-ports.ts'
-import { HEARSAY, HEARSAY_LAB } from '../support/project.ts'
+import { inProject } from '../support/project.ts'
 import {
   emptyHeadings,
   extractExamples,
@@ -17,33 +12,12 @@ import {
   portsOf,
 } from './extract.ts'
 import { markdownBelow } from './pages.ts'
+import { testExamples } from './run-examples.ts'
 import { CHECKERS } from '../whole-node/checkers.ts'
 
-const run = promisify(execFile)
-const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))))
-/** Inside the repository, so that `hearsay` resolves to the workspace package. */
-const WORK = join(ROOT, '.build', 'docs')
-/** Only stops an example that hangs. Most take a few seconds on an idle machine. */
-const TIMEOUT_MS = 240_000
-const examples = markdownBelow('.').flatMap((page) => extractExamples(page, readFileSync(join(ROOT, page), 'utf8')))
+const ROOT = inProject('.')
 
-let compiled: Promise<void> | undefined
-
-describe.concurrent('documentation examples', () => {
-  for (const [i, example] of examples.entries()) {
-    it(`${example.page}, line ${example.line}, prints the documented output`, { timeout: 2 * TIMEOUT_MS }, async () => {
-      const { stdout, stderr } = await (example.language === 'sh'
-        ? runShell(await onFreePorts(example.code))
-        : runProgram(i))
-      expect(stderr).toBe('')
-      expect(firstMissing(example.output, stdout.split('\n')), `missing in:\n${stdout}`).toBeUndefined()
-    })
-  }
-
-  it('include one in the README', () => {
-    expect(examples.map((example) => example.page)).toContain('README.md')
-  })
-})
+testExamples('ts')
 
 describe('documentation links', () => {
   for (const page of markdownBelow('.')) {
@@ -120,56 +94,6 @@ describe('extracting examples', () => {
     expect(firstMissing(['c', 'a'], ['a', 'b', 'c'])).toBe('a')
   })
 })
-
-async function onFreePorts(code: string): Promise<string> {
-  return onPorts(code, await freePorts(portsOf(code).length))
-}
-
-async function runProgram(i: number): Promise<{ stdout: string; stderr: string }> {
-  await (compiled ??= compileExamples())
-  return run(process.execPath, [join(WORK, 'out', `example-${i}.js`)], { timeout: TIMEOUT_MS })
-}
-
-/** Runs shell commands with `hearsay` and `hearsay-lab` on the PATH. Ignores stderr, which is meant for people. */
-async function runShell(code: string): Promise<{ stdout: string; stderr: string }> {
-  const bin = mkdtempSync(join(tmpdir(), 'hearsay-bin-'))
-  try {
-    symlinkSync(HEARSAY, join(bin, 'hearsay'))
-    symlinkSync(HEARSAY_LAB, join(bin, 'hearsay-lab'))
-    const env = { ...process.env, PATH: `${bin}:${process.env['PATH']}` }
-    const { stdout } = await run('bash', ['-euc', `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${code}`], {
-      cwd: bin, // so that files the example writes are removed
-      env,
-      timeout: TIMEOUT_MS,
-    })
-    return { stdout, stderr: '' }
-  } finally {
-    rmSync(bin, { recursive: true })
-  }
-}
-
-/** Type-checks and compiles the examples against the built package. */
-async function compileExamples(): Promise<void> {
-  rmSync(WORK, { recursive: true, force: true })
-  mkdirSync(WORK, { recursive: true })
-  for (const [i, { language, code }] of examples.entries()) {
-    if (language === 'ts') writeFileSync(join(WORK, `example-${i}.ts`), code)
-  }
-  const compilerOptions = {
-    noEmit: false,
-    declaration: false,
-    isolatedDeclarations: false,
-    rootDir: '.',
-    paths: {}, // resolve hearsay through its package exports, not to the sources
-    outDir: 'out',
-  }
-  const config = { extends: '../../tsconfig.json', compilerOptions, include: ['*.ts'], exclude: [] }
-  writeFileSync(join(WORK, 'tsconfig.json'), JSON.stringify(config))
-  const tsc = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc')
-  await run(process.execPath, [tsc, '-p', WORK]).catch((error: { stdout: string }) => {
-    throw new Error(`the examples do not compile:\n${error.stdout}`)
-  })
-}
 
 /** Returns whether the file that a link on `page` points to exists, and has the link's `#anchor`, if any. */
 function resolves(page: string, link: string): boolean {

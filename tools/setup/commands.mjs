@@ -13,10 +13,8 @@ export const commands = {
     await prepare('packages')
     await exec('packages/agent/dist/main.js', ['up', ...args])
   },
-  async test(args) {
-    await prepare('packages', 'scripts')
-    process.exitCode = await runTests('vitest.config.ts', args)
-  },
+  test: (args) => testSuite('quick', args),
+  'test:full': (args) => testSuite('full', args),
   async 'test:interop'(args) {
     await prepare('packages', 'scripts')
     await ensurePeers()
@@ -64,6 +62,13 @@ export const commands = {
   async build() {
     await prepare('packages')
   },
+}
+
+/** Runs one of the two suites in vitest.config.ts, or the files of both whose path matches the first argument. */
+async function testSuite(suite, args) {
+  await prepare('packages', 'scripts')
+  if (args.length === 0 || args[0].startsWith('-')) process.env.HEARSAY_SUITE = suite
+  process.exitCode = await runTests('vitest.config.ts', args)
 }
 
 /** Installs the dependencies and builds the targets, or exits with an error message. */
