@@ -3,8 +3,8 @@ import type { FileStatus } from './file-system.ts'
 
 const ERRORS_BY_ERRNO: Readonly<Record<string, readonly [HearsayErrorCode, string]>> = {
   ENOENT: ['ERR_NO_SUCH_FILE', 'no such file or directory'],
-  ENOSPC: ['ERR_DISK_FULL', 'the disk is full; free up space and fetch again to resume'],
-  EDQUOT: ['ERR_DISK_FULL', 'the disk quota is exceeded; free up space and fetch again to resume'],
+  ENOSPC: ['ERR_DISK_FULL', 'the disk is full; free up space and try again'],
+  EDQUOT: ['ERR_DISK_FULL', 'the disk quota is exceeded; free up space and try again'],
 }
 
 /** Converts a file system error to a `HearsayError`, with the original error as its `cause`. */

@@ -40,7 +40,7 @@ export interface Host {
   readonly files: FileSystem
   /**
    * Opens the durable key-value storage in a folder, creating it if necessary.
-   * @param onFailure - Called if the storage fails later. It acknowledges no writes after that.
+   * @param onFailure - Called if the storage fails later. It acknowledges no writes after that, until `retry()`.
    * @throws {HearsayError} `ERR_BUSY`, `ERR_CORRUPT`, `ERR_DISK_FULL`, `ERR_FILE` or `ERR_MISSING_DEPENDENCY`.
    */
   openStorage(path: string, onFailure: (error: Error) => void): Promise<ClosableStorage>
@@ -50,6 +50,11 @@ export interface Host {
 export interface ClosableStorage extends RecordStorage {
   /** Called when the store closes. Must resolve when all writes are durable. */
   close?(): Promise<void>
+  /**
+   * After a failure, commits and acknowledges the writes that are not durable yet. Rejects if the storage still fails,
+   * and resolves if it works again or is closed. The storage of a folder has this method.
+   */
+  retry?(): Promise<void>
 }
 
 /** The parts of a host that only the kernel and the transport use. */

@@ -72,7 +72,7 @@ export async function assertFreeSpace(folder: string): Promise<void> {
   const { bavail, bsize } = await statfs(folder)
   const freeBytes = bavail * bsize
   if (freeBytes >= MIN_FREE_BYTES) return
-  const advice = `a store needs at least ${MIN_FREE_BYTES}: free up space and restart`
+  const advice = `a store needs at least ${MIN_FREE_BYTES}: free up space`
   throw new HearsayError('ERR_DISK_FULL', `${folder}: only ${freeBytes} bytes are free, but ${advice}`)
 }
 

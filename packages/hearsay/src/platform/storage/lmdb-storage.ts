@@ -9,8 +9,8 @@ import { type StorageEntry, WriteBuffer } from './write-buffer.ts'
 /** Options for {@link LmdbStorage.open}. */
 export interface LmdbStorageOptions {
   /**
-   * Called once, with `ERR_DISK_FULL` or `ERR_FILE`, when a write fails. No later write is acknowledged, so the process
-   * should exit.
+   * Called with `ERR_DISK_FULL` or `ERR_FILE` when a write fails. No later write is acknowledged until
+   * {@link LmdbStorage.retry} succeeds.
    */
   readonly onFailure: (error: HearsayError) => void
 }
@@ -25,7 +25,7 @@ export class LmdbStorage implements RecordStorage {
   readonly #database: LmdbDatabase
   readonly #folder: string
   readonly #onFailure: (error: HearsayError) => void
-  /** The writes in the running commit, and those that wait for the next. After a failure, both are kept for reads. */
+  /** The writes in the running commit, and those that wait for the next. After a failure, both are kept for a retry. */
   #committing: WriteBuffer | undefined
   #queued = new WriteBuffer()
   #flushing: Promise<void> | undefined
@@ -76,6 +76,22 @@ export class LmdbStorage implements RecordStorage {
     if (!this.#hasFailed) this.#flushing ??= this.#flushAll()
   }
 
+  /** Repeats the commit that has failed, and then continues with the later writes. Rejects if it fails again. */
+  async retry(): Promise<void> {
+    await this.#flushing
+    if (this.#closing === undefined && this.#hasFailed) await assertFreeSpace(this.#folder)
+    if (this.#closing !== undefined || !this.#hasFailed) return
+    const committed = this.#commitPending()
+    this.#flushing = committed.then(
+      () => {
+        this.#hasFailed = false
+        return this.#flushAll()
+      },
+      () => {},
+    )
+    await committed.catch(async (error: unknown) => Promise.reject(await causeOf(error)))
+  }
+
   /** Flushes pending writes and releases the lock on the folder. */
   close(): Promise<void> {
     this.#closing ??= this.#close()
@@ -119,17 +135,21 @@ export class LmdbStorage implements RecordStorage {
     try {
       while (this.#queued.callbacks.length > 0) {
         await nextTurn() // lets the callers that were just acknowledged write again and share this flush
-        const writes = this.#queued
-        this.#committing = writes
+        this.#committing = this.#queued
         this.#queued = new WriteBuffer()
-        if (writes.hasChanges) await this.#commit(writes)
-        this.#committing = undefined
-        for (const onDurable of writes.callbacks) acknowledge(onDurable)
+        await this.#commitPending()
       }
     } catch (error) {
       await this.#fail(error)
     }
     this.#flushing = undefined
+  }
+
+  async #commitPending(): Promise<void> {
+    const writes = this.#committing as WriteBuffer
+    if (writes.hasChanges) await this.#commit(writes)
+    this.#committing = undefined
+    for (const onDurable of writes.callbacks) acknowledge(onDurable)
   }
 
   async #commit({ deleted, records }: WriteBuffer): Promise<void> {

@@ -5,6 +5,7 @@ import { Bulk, BULK_PROTOCOL, payloadId, createManifest, MAX_BYTES } from '../..
 import { badOption, checkString, HearsayError } from '../../base/errors.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { guarded, nameOf } from '../shared/context.ts'
+import { diskMonitor } from '../shared/disk-monitor.ts'
 import { Operation } from '../shared/pending-operations.ts'
 import { rendezvous } from '../rendezvous/index.ts'
 import { hashChunks } from './chunk-hashes.ts'
@@ -91,6 +92,9 @@ export class Payloads {
       this.#targets.add(target)
       try {
         return await this.#fetchInto(id, target, operation, this.#guardProgress(options))
+      } catch (error) {
+        if (isDiskFault(error)) this.#context.use(diskMonitor()).report('a payload', target, error)
+        throw error
       } finally {
         this.#targets.delete(target)
       }
@@ -230,6 +234,12 @@ function checkFetch(id: string, path: string, options: FetchOptions): void {
   const { idleTimeoutMs = 1, maxBytes = 0 } = options
   if (!(idleTimeoutMs > 0)) throw badOption(`idleTimeoutMs is ${idleTimeoutMs}, but must be greater than 0`)
   if (!(maxBytes >= 0)) throw badOption(`maxBytes is ${maxBytes}, but must be at least 0`)
+}
+
+/** Other errors, such as a target that is a folder, are the caller's. */
+function isDiskFault(error: unknown): boolean {
+  const { code, cause } = error as { code?: string; cause?: { code?: string } }
+  return code === 'ERR_DISK_FULL' || cause?.code === 'EIO'
 }
 
 function checkPath(path: string): void {

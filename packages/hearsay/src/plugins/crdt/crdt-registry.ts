@@ -135,10 +135,8 @@ export class CrdtRegistry {
       const peer = membership.nameOf(problem.peer) ?? membership.addressOf(problem.peer)
       return rejectedFinding(problem.name, peer, problem)
     })
-    const advice = 'The value accepts no more updates on this node. Fix the disk, and then reopen the value.'
-    const failures = [...this.#current.values()].flatMap(({ folder }) => folder?.failure ?? [])
     const stranded = [...this.#current.values()].flatMap(({ finding }) => finding ?? [])
-    return [...rejected, ...stranded, ...failures.map(({ code, message }) => ({ code, message, advice }))]
+    return [...rejected, ...stranded]
   }
 
   #check<S extends CrdtState<S>>(name: string, type: Crdt<S, unknown>, options: CrdtOptions): void {

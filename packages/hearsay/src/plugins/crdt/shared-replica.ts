@@ -16,7 +16,7 @@ const DISK_GRACE_MS = 400
 /** A shared replica of any type. */
 export type UntypedSharedReplica = Omit<SharedReplica<never, unknown>, 'type' | 'folder' | 'openHandle'> & {
   readonly type: { readonly kind: string }
-  readonly folder: Pick<ValueFolder<never>, 'path' | 'failure'> | undefined
+  readonly folder: Pick<ValueFolder<never>, 'path'> | undefined
   openHandle(options: CrdtOptions): unknown
 }
 

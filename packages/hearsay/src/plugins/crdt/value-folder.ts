@@ -16,6 +16,7 @@ import {
 } from '../../protocols/state/index.ts'
 import { PieceSet } from '../../protocols/state/values/piece-set.ts'
 import { encodePieces, PieceError, verifyPieces } from '../../protocols/state/values/pieces.ts'
+import { diskMonitor } from '../shared/disk-monitor.ts'
 import { runInTurns } from '../shared/turn.ts'
 
 /** The version of the format that docs/reference/wire.md describes. */
@@ -47,7 +48,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   readonly state: S
   /** In strict mode, the signed pieces of that state. */
   readonly pieces: PieceSet<S> | undefined
-  /** The error of the storage, once it has failed. */
+  /** The error of the storage, while it fails. */
   failure: HearsayError | undefined
   readonly #context: PluginContext
   readonly #storage: ClosableStorage
@@ -57,6 +58,8 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   #logBytes = 0
   #writes = 0
   #savedWrites = 0
+  /** The replica, if it has changed while the storage was failing. */
+  #unsaved: { encode(): Uint8Array } | undefined
   #closing: Promise<void> | undefined
 
   /**
@@ -145,6 +148,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   }
 
   append(delta: Uint8Array, replica: { encode(): Uint8Array }): void {
+    this.#unsaved = this.hasFailed ? replica : undefined
     if (this.hasFailed) return
     const header = this.#header
     const batch: StorageWrite[] = []
@@ -200,12 +204,23 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   }
 
   #fail(cause: unknown): void {
-    if (this.hasFailed) return
     const code = cause instanceof HearsayError && cause.code === 'ERR_DISK_FULL' ? cause.code : 'ERR_FILE'
     const problem = `the storage of value "${this.#header.name}" failed: ${errorMessage(cause)}`
-    this.failure = new HearsayError(code, `${problem}; fix the disk, then close and reopen the value`, { cause })
+    this.failure = new HearsayError(code, `${problem}; it accepts no updates until the disk works again`, { cause })
     this.#context.warn({ code, message: this.failure.message, peer: this.path })
+    this.#context.use(diskMonitor()).report(`value "${this.#header.name}"`, this.path, cause, () => this.#recover())
     this.#release(Number.POSITIVE_INFINITY)
+  }
+
+  /** Repeats the writes that have failed, and saves the later changes as a snapshot. */
+  async #recover(): Promise<void> {
+    const { failure } = this
+    await this.#storage.retry?.()
+    if (this.failure !== failure || this.#closing !== undefined) return
+    this.failure = undefined
+    if (this.#unsaved === undefined) return
+    this.#logBytes = Number.POSITIVE_INFINITY
+    this.append(new Uint8Array(0), this.#unsaved)
   }
 }
 

@@ -4,11 +4,13 @@ import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
 import { assertRegularFile, fileError } from '../../host/file-error.ts'
 import type { FileSystem } from '../../host/file-system.ts'
 import type { PluginContext } from '../../node/plugin.ts'
+import { type DiskMonitor, diskMonitor } from './disk-monitor.ts'
 
 /** A node that writes a file. Replicas on one host may share the file, so each has its own temporary file. */
 export interface FileWriter {
   readonly files: FileSystem
   readonly port: number
+  readonly disk?: DiskMonitor
 }
 
 /** The size limit of a file, and the error for a larger one. */
@@ -22,8 +24,9 @@ export interface FileLimit {
 const DEFAULT_LIMIT: FileLimit = { maxBytes: 16 << 20, code: 'ERR_FILE', kind: 'this kind of file' }
 
 /** Returns a node's {@link FileWriter}. */
-export function fileWriter({ host, node }: Pick<PluginContext, 'host' | 'node'>): FileWriter {
-  return { files: host.files, port: parseAddress(node.address).port }
+export function fileWriter(context: Pick<PluginContext, 'host' | 'node' | 'use'>): FileWriter {
+  const { host, node } = context
+  return { files: host.files, port: parseAddress(node.address).port, disk: context.use(diskMonitor()) }
 }
 
 /**
@@ -46,7 +49,7 @@ export function readJson(files: FileSystem, path: string, missing: unknown, limi
 }
 
 /** Atomically writes a file that only its owner can read. */
-export async function writeSecretJson({ files, port }: FileWriter, path: string, value: unknown): Promise<void> {
+export async function writeSecretJson({ files, port, disk }: FileWriter, path: string, value: unknown): Promise<void> {
   const tempPath = `${path}.${port}.new`
   try {
     await files.remove(tempPath) // a leftover from a previous run may have a different mode
@@ -61,6 +64,7 @@ export async function writeSecretJson({ files, port }: FileWriter, path: string,
     await files.syncFolderOf(path)
   } catch (error) {
     await files.remove(tempPath).catch(() => {}) // report the original error instead
+    disk?.report('a file', path, error)
     throw fileError(error, path)
   }
 }

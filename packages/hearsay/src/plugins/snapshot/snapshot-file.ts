@@ -33,6 +33,7 @@ export class SnapshotFile {
   #limit = 0
   #writing: Promise<void> | undefined
   #isFailing = false
+  #failure: unknown
   /** The number of lines that have been appended, and the number of those that have been written or have failed. */
   #appended = 0
   #settled = 0
@@ -43,6 +44,11 @@ export class SnapshotFile {
   constructor(path: string, context: SnapshotContext) {
     this.#path = path
     this.#context = context
+  }
+
+  /** The error of the last write, or undefined if that has succeeded. */
+  get failure(): unknown {
+    return this.#failure
   }
 
   append(line: string): void {
@@ -68,6 +74,7 @@ export class SnapshotFile {
   async close(): Promise<void> {
     await this.written()
     this.#stopRecovery()
+    if (this.#isFailing) await this.#rewrite().catch(() => {}) // the failure has been reported
     await this.#handle?.sync().catch(this.#context.onFailure)
     await this.#handle?.close().catch(this.#context.onFailure)
     this.#handle = undefined
@@ -107,6 +114,7 @@ export class SnapshotFile {
       await this.#handle.write(bytes)
       this.#size += bytes.length
     }
+    this.#failure = undefined
     this.#settle(lines)
   }
 
@@ -134,6 +142,7 @@ export class SnapshotFile {
   /** Schedules a full rewrite, because the file may now end in a partial line. */
   async #fail(reason: unknown): Promise<void> {
     this.#isFailing = true
+    this.#failure = reason
     this.#pending = ''
     const handle = this.#handle
     this.#handle = undefined

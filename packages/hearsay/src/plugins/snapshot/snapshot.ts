@@ -31,11 +31,18 @@ export class Snapshot {
   constructor(context: PluginContext, path: string, rejoins: boolean) {
     const { host } = context
     const onFailure = (error: unknown): void => context.warn(snapshotWarning(error, path))
+    let unreadable: unknown
     this.#context = context
+    context.diagnose(() => {
+      const failure = unreadable ?? this.#file?.failure
+      const advice = this.#file ? 'Free up space or repair the disk' : 'Move the file away, and restart the node'
+      return failure === undefined ? [] : [{ ...snapshotWarning(failure, path), advice }]
+    })
     try {
       this.#state = readSnapshot(host.files, path, rejoins)
       this.#file = new SnapshotFile(path, { host, compactedText: () => this.#state.toText(), onFailure })
     } catch (error) {
+      unreadable = error
       this.#state = new SnapshotState(rejoins)
       host.schedule(0, () => onFailure(error)) // deferred until listeners are attached
     }

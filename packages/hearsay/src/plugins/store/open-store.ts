@@ -49,6 +49,7 @@ export type AnyOpenStore = Pick<
   | 'isClosed'
   | 'released'
   | 'fail'
+  | 'recover'
   | 'handOver'
   | 'release'
 >
@@ -230,7 +231,7 @@ export class OpenStore<T> {
     throw new HearsayError('ERR_UNAVAILABLE', message)
   }
 
-  /** Rejects all pending and future writes and syncs after a storage failure. */
+  /** Rejects all pending writes and syncs after a storage failure, and new ones until {@link recover} succeeds. */
   fail(error: Error): void {
     this.#failure = new HearsayError('ERR_FILE', `store "${this.name}" cannot be written: ${error.message}`, {
       cause: error,
@@ -239,6 +240,15 @@ export class OpenStore<T> {
     this.pending.rejectAll(this.#failure)
     this.context.run(() => this.multiplexed.onStorageFailure())
     this.#stopHandover()
+  }
+
+  /** Repeats the writes that have failed. The store then accepts writes again. Rejects if the storage still fails. */
+  async recover(): Promise<void> {
+    const failure = this.#failure
+    await this.#storage?.retry?.()
+    if (this.#failure !== failure || this.#releasing !== undefined) return
+    this.#failure = undefined
+    this.context.run(() => this.multiplexed.onStorageRecovery())
   }
 
   /** Calls `listener` when the handle closes. Returns a function that removes the listener. */

@@ -9,6 +9,7 @@ import { RecordSignatures } from '../../protocols/state/store/record-signatures.
 import type { Finding } from '../../transport/ports.ts'
 import { partition } from '../partition/index.ts'
 import { rendezvous } from '../rendezvous/index.ts'
+import { type DiskMonitor, diskMonitor } from '../shared/disk-monitor.ts'
 import { missingFindings } from '../shared/ready.ts'
 import { nameOf } from '../shared/context.ts'
 import { Operation } from '../shared/pending-operations.ts'
@@ -40,6 +41,7 @@ const UNTRUSTED_FINDING_MS = 60_000
 export class StoreRegistry {
   readonly #context: PluginContext
   readonly #services: StoreServices
+  readonly #disk: DiskMonitor
   /** The stores that are open, or are closed but still handing their records over. */
   readonly #stores = new Map<string, AnyOpenStore>()
   readonly #opening = new Set<string>()
@@ -59,6 +61,7 @@ export class StoreRegistry {
       listensTo: [discovery],
     })
     this.#context = context
+    this.#disk = context.use(diskMonitor())
     this.#services = { context, multiplexer: mounted.layer, detector }
     mounted.on('store-rejected', (event) => {
       if (event.signature === 'untrusted') this.#untrustedAt.set(event.store, context.host.now())
@@ -100,7 +103,7 @@ export class StoreRegistry {
     try {
       await previous?.released
       const { durable } = options
-      const onFailure = (error: Error): void => this.#onFailure(name, error)
+      const onFailure = (error: Error): void => this.#onFailure(name, durable as string, error)
       const isFolder = typeof durable === 'string'
       const storage = isFolder ? await this.#context.host.openStorage(durable, onFailure) : durable
       return await this.#register(name, checked, storage, isFolder ? `the folder ${durable}` : 'the storage')
@@ -200,10 +203,12 @@ export class StoreRegistry {
     return replica.quarantineSize > 0 ? [quarantineFinding(name, replica.quarantineSize), ...findings] : findings
   }
 
-  #onFailure(name: string, error: Error): void {
-    this.#stores.get(name)?.fail(error)
+  #onFailure(name: string, folder: string, error: Error): void {
+    const store = this.#stores.get(name)
+    store?.fail(error)
+    if (store !== undefined) this.#disk.report(store.subject, folder, error, () => store.recover())
     this.#verifying.get(name)?.fail(new HearsayError('ERR_FILE', `cannot open store "${name}": ${error.message}`))
-    const advice = 'it accepts no more writes; fix the disk and restart the process'
+    const advice = 'it accepts no writes until the disk works again'
     this.#context.warn({
       code: 'ERR_FILE',
       message: `the storage of store "${name}" failed: ${error.message}: ${advice}`,

@@ -11,8 +11,8 @@ export type StorageWrite = readonly [key: string, record: Uint8Array | undefined
  * - `get` and `entries` reflect a write immediately, even before it is durable.
  * - Each write is atomic, and a write that survives a crash implies that all earlier writes do.
  * - `onDurable` is called once the write would survive a crash, in write order, either during `write` or later between
- *   two of the node's handlers. After a failure it is never called again: no further write is acknowledged or pushed to
- *   peers, and the process must restart.
+ *   two of the node's handlers. After a failure it is not called until that write has been repeated successfully: no
+ *   further write is acknowledged or pushed to peers meanwhile.
  * - `write` copies the bytes that it retains. Bytes returned by `get` and `entries` never change afterward, and the
  *   caller does not modify them.
  */

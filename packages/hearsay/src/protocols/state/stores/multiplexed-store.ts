@@ -44,6 +44,9 @@ const TICK_TIMER = 16
 const TICK_MS = 250
 /** The interval at which a hello is repeated until the peer responds. */
 const HELLO_RETRY_MS = 3000
+/** While its storage fails, a replica keeps the writes of its peers in memory, up to about this many bytes. */
+const MAX_UNSAVED_BYTES = 33_554_432
+const MESSAGE_BYTES = 1024
 /** A longer setting is replaced by its hash. */
 const MAX_SETTING_LENGTH = 200
 
@@ -67,6 +70,7 @@ export class MultiplexedStore {
   #catchUp: { readonly task: CatchUp; readonly callbacks: ((wasInterrupted: boolean) => void)[] } | undefined
   #handover: Handover | undefined
   #isTicking = false
+  #unsavedBytes = 0
 
   /** @param id - Unique among the stores that the node has ever opened. @throws {OptionError} */
   constructor(
@@ -108,7 +112,10 @@ export class MultiplexedStore {
 
   /** The unreachable members that the first sync waits for. A replica that has synced before is complete without them. */
   get missing(): readonly string[] {
-    return this.isCatchingUp ? (this.#search?.missing ?? []) : []
+    if (!this.isCatchingUp || this.#search === undefined) return []
+    const { missing, holders } = this.#search
+    const failed = this.peers.failed.filter(({ id }) => holders.includes(id))
+    return [...missing, ...failed.flatMap(({ id }) => this.#ports.members.nameOf(id) ?? [])]
   }
 
   /** Continues the search for peers. Returns it if no further replica is expected among the live members. */
@@ -158,6 +165,13 @@ export class MultiplexedStore {
   /** Tells the peers not to wait for this replica any more. */
   onStorageFailure(): void {
     this.#setStatus(this.#status | REPLICA_STATUS.failed)
+  }
+
+  /** Takes part in syncs again, and repairs what this replica has missed or could not send. */
+  onStorageRecovery(): void {
+    this.#unsavedBytes = 0
+    this.#setStatus(this.#status & ~REPLICA_STATUS.failed)
+    this.catchUp(() => {})
   }
 
   /** Starts a new search for peers. Must be called when the node has joined its cluster. */
@@ -223,7 +237,7 @@ export class MultiplexedStore {
     this.recordsReceived += recordsIn(message)
     if (!this.peers.isNearby(peer)) this.crossRegionRecords += recordsIn(message)
     if (message.tag === STORES_TAGS.hello) this.#onHello(peer, message)
-    else this.replica.onMessage(from, message)
+    else if (this.#hasRoomFor(message)) this.replica.onMessage(from, message)
     if (hasChanged) this.#advance()
   }
 
@@ -235,6 +249,13 @@ export class MultiplexedStore {
     this.#catchUp?.task.onTick()
     this.#handover?.onTick()
     this.#tickLater()
+  }
+
+  #hasRoomFor(message: Addressed): boolean {
+    if (!this.hasFailed) return true
+    this.#unsavedBytes +=
+      MESSAGE_BYTES + ('records' in message ? message.records.reduce((sum, { length }) => sum + length, 0) : 0)
+    return this.#unsavedBytes <= MAX_UNSAVED_BYTES
   }
 
   #advance(): void {
@@ -270,7 +291,7 @@ export class MultiplexedStore {
   #setStatus(status: number): void {
     if (status === this.#status) return
     this.#status = status
-    for (const { id } of this.peers.live) this.#sendHello(id, false, [])
+    for (const { id } of [...this.peers.live, ...this.peers.failed]) this.#sendHello(id, false, [])
   }
 
   #sendHello(to: PeerId, wantsReply: boolean, peers: readonly PeerId[]): void {

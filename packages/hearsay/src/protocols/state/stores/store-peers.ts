@@ -7,6 +7,7 @@ import { REPLICA_STATUS } from './messages.ts'
 /** The members that support stores. */
 export interface StoreMembers extends PeerSampler {
   includes(peer: PeerId): boolean
+  nameOf(peer: PeerId): string | undefined
   /** Also accepts this node's own id. */
   locationOf(peer: PeerId): MemberLocation
   /** Returns a random number that identifies a live peer, and is the same on every node. */
@@ -65,6 +66,11 @@ export class StorePeers implements PeerSampler, RemoteRegions {
   /** The peers that are live members and whose storage works, nearest first. */
   get live(): readonly StorePeer[] {
     return this.#current.live
+  }
+
+  /** The peers that are live members, but whose storage has failed. */
+  get failed(): readonly StorePeer[] {
+    return [...this.#known.values()].filter((peer) => this.#members.includes(peer.id) && hasStatus(peer, 'failed'))
   }
 
   /** The peers in this region that get pushes. Those in other zones come first, because they acknowledge writes. */
@@ -149,7 +155,7 @@ export class StorePeers implements PeerSampler, RemoteRegions {
   #survey(): Topology {
     const members = [...this.#known.values()].filter(({ id }) => this.#members.includes(id))
     const live = members.filter((peer) => hasStatus(peer, 'failed') !== true)
-    const failed = members.filter((peer) => hasStatus(peer, 'failed') === true && this.isNearby(peer))
+    const failed = this.failed.filter((peer) => this.isNearby(peer))
     live.sort((a, b) => this.#distanceTo(a) - this.#distanceTo(b))
     const nearby = live.filter((peer) => this.isNearby(peer))
     const remote = live.filter((peer) => !this.isNearby(peer))

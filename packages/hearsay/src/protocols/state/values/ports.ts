@@ -22,7 +22,7 @@ export interface CrdtReplicatorPorts {
 
 /** The log in which a durable replica records its changes. */
 export interface ValueJournal {
-  /** Whether the storage has failed. Nothing is saved after that. */
+  /** Whether the storage is failing. Nothing is saved until it has recovered. */
   readonly hasFailed: boolean
   /** Records an encoded delta that `replica` has merged, or a snapshot of the replica instead. */
   append(delta: Uint8Array, replica: { encode(): Uint8Array }): void

@@ -88,7 +88,7 @@ export class ValuePeers {
     peer.replica = replica
     peer.isDurable = isDurable
     peer.hasDraft = hasDraft
-    // Messages of different traffic classes overtake each other, but each flag changes only once.
+    // Messages of different traffic classes overtake each other, so only a newer status can restore `canTakeOver`.
     peer.isSynced ||= isSynced
     peer.canTakeOver &&= canTakeOver
     this.#peers.set(id, peer)

@@ -259,6 +259,7 @@ export class ValueSync {
 
   #onStatus(peer: ValuePeer, { request, hasMerged, isEqual, isSynced, canTakeOver }: ValueStatus): void {
     const sequence = this.#own(request)
+    if (sequence > peer.responded) peer.canTakeOver = canTakeOver // its disk may have recovered
     peer.responded = Math.max(peer.responded, sequence)
     if (sequence === 0 || !hasMerged) return
     peer.confirmed = Math.max(peer.confirmed, sequence)
