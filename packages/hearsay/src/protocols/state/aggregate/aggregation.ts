@@ -266,13 +266,14 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   /**
-   * Retransmits an unanswered push. After the last attempt, assumes that the peer never received it and reclaims the
-   * share.
+   * Retransmits an unanswered push. A live peer may have merged the share, so it is reclaimed only once the peer has failed,
+   * or this node cannot wait any longer.
    */
   #retryPush(id: number): void {
     const pending = this.#pendingPushes.get(id)
     if (pending === undefined) return
-    if (pending.attempts < MAX_ATTEMPTS) this.#push(id, pending)
+    const mayWait = this.#successors === undefined && this.#sampler.includes?.(pending.to) === true
+    if (pending.attempts < MAX_ATTEMPTS || mayWait) this.#push(id, pending)
     else if (this.#pendingPushes.delete(id)) this.#mass.merge(pending.share)
   }
 

@@ -188,6 +188,7 @@ export class GroupedAggregation implements Layer<AggregationMessage> {
       get neighbors() {
         return members()
       },
+      includes: (peer) => this.#peers.includes?.(peer) === true,
       sample: (count) => sampleItems(members(), count, () => outer.random()),
     }
     const group: Group = { name: id.name, layer: new Aggregation(env, sampler, this.#options) }

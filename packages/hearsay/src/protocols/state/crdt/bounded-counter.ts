@@ -18,6 +18,7 @@ import { EscrowLedger } from './escrow-ledger.ts'
 export class BoundedCounter extends Escrow {
   static readonly kind = 'bounded-counter'
   static readonly State: typeof EscrowLedger = EscrowLedger
+  static readonly isCounter = true
 
   constructor(context: ReplicaContext<EscrowLedger>) {
     super(context, 'BoundedCounter')

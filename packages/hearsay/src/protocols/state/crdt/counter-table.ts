@@ -1,7 +1,8 @@
 import type { ByteReader } from '../encoding/byte-reader.ts'
-import { HearsayError } from '../../../base/errors.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
 import { sizeOfText } from '../encoding/plain-value.ts'
+import { addWithinLimit, sumOf, writerWithRoom } from './amount.ts'
+import type { ReplicaContext } from './crdt.ts'
 import { type WriterState, WriterTable } from './writer-table.ts'
 
 /**
@@ -46,14 +47,9 @@ export class CounterTable implements WriterState<CounterTable> {
     return true
   }
 
-  /** Returns the delta that increments a count. @throws {HearsayError} `ERR_TOO_LARGE` if the result is not a safe integer. */
-  incrementDelta(replica: string, name: string, amount: number): CounterTable {
-    const count = this.get(replica, name) + amount
-    if (!Number.isSafeInteger(count))
-      throw new HearsayError('ERR_TOO_LARGE', `count ${count} of replica ${replica} exceeds the largest safe integer`)
-    const delta = new CounterTable()
-    delta.raise(replica, name, count)
-    return delta
+  /** The sum of all counts. */
+  get total(): number {
+    return sumOf(Array.from(this.entries(), ([, , count]) => count))
   }
 
   *entries(): Generator<readonly [replica: string, name: string, count: number]> {
@@ -133,6 +129,15 @@ export class CounterTable implements WriterState<CounterTable> {
     table.writers.read(from)
     return table
   }
+}
+
+/** Increments one of a replica's counts. @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_CLOSED`. */
+export function increment(context: ReplicaContext<CounterTable>, name: string, amount: number): void {
+  const countOf = (id: string): number => context.state.get(id, name)
+  const writer = writerWithRoom(context, amount, countOf)
+  const delta = new CounterTable()
+  delta.raise(writer, name, countOf(writer) + amount)
+  addWithinLimit(context, amount, () => context.apply(delta))
 }
 
 function readRow(from: ByteReader): Map<string, number> {

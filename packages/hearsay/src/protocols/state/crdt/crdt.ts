@@ -117,6 +117,8 @@ export interface Crdt<S extends CrdtState<S>, Api> {
   readonly State: CrdtStateClass<S>
   /** In strict mode: whether to reject a delta that refers to the updates of another member, as a removal does. */
   readonly removesOnlyOwn?: boolean
+  /** Whether only the number of writers adds to the state. The limit on content then refuses no update. */
+  readonly isCounter?: boolean
   new (context: ReplicaContext<S>): Api
 }
 

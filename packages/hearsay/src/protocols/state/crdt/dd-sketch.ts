@@ -2,7 +2,7 @@ import { exp } from '../../../base/exponential.ts'
 import { ln } from '../../../base/logarithm.ts'
 import { OptionError } from '../../../base/option-error.ts'
 import type { ReplicaContext } from './crdt.ts'
-import { CounterTable } from './counter-table.ts'
+import { CounterTable, increment } from './counter-table.ts'
 
 /** Maximum relative error of a quantile: 1%, as in the paper. */
 const RELATIVE_ERROR = 0.01
@@ -22,6 +22,7 @@ const LN_GAMMA = ln((1 + RELATIVE_ERROR) / (1 - RELATIVE_ERROR))
 export class DdSketch {
   static readonly kind = 'dd-sketch'
   static readonly State: typeof CounterTable = CounterTable
+  static readonly isCounter = true
   readonly #context: ReplicaContext<CounterTable>
 
   constructor(context: ReplicaContext<CounterTable>) {
@@ -30,9 +31,7 @@ export class DdSketch {
 
   /** The number of values added. */
   get count(): number {
-    let sum = 0
-    for (const [, , count] of this.#context.state.entries()) sum += count
-    return sum
+    return this.#context.state.total
   }
 
   /**
@@ -42,8 +41,7 @@ export class DdSketch {
   add(value: number): void {
     if (!(typeof value === 'number' && Math.abs(value) <= 1e300))
       throw new OptionError('DdSketch', 'value', value, 'a number from -1e300 to 1e300')
-    const { state, writer } = this.#context
-    this.#context.apply(state.incrementDelta(writer, bucketOf(value), 1))
+    increment(this.#context, bucketOf(value), 1)
   }
 
   /**

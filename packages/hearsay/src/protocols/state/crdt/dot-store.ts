@@ -3,6 +3,7 @@ import { HearsayError } from '../../../base/errors.ts'
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
 import { compareValues, type PlainValue, readValue, sizeOfValue, writeValue } from '../encoding/plain-value.ts'
+import { sumOf } from './amount.ts'
 import { type Entry, type Path, PathTree } from './path-tree.ts'
 import { type WriterState, WriterTable } from './writer-table.ts'
 
@@ -31,7 +32,7 @@ export class DotStore implements WriterState<DotStore> {
 
   /** The encoded size of the entries. */
   get contentBytes(): number {
-    this.#contentBytes ??= sizeOfEntries(this.#all())
+    this.#contentBytes ??= sizeOfEntries(this.entries())
     return this.#contentBytes
   }
 
@@ -55,9 +56,12 @@ export class DotStore implements WriterState<DotStore> {
    * total remains until the next anti-entropy round.
    */
   sumAt(path: Path): number {
-    let sum = 0
-    for (const entry of newestOf(this.at(path)).values()) sum += amountOf(entry)
-    return sum
+    return sumOf(Array.from(newestOf(this.at(path)).values(), amountOf))
+  }
+
+  /** Returns one writer's total in the counter at this path. */
+  totalOf(writer: string, path: Path): number {
+    return amountOf(newestOf(this.at(path)).get(this.#usableId(writer)))
   }
 
   /** Returns the delta that writes a value at `path` and removes the entries in `seen`. */
@@ -89,6 +93,7 @@ export class DotStore implements WriterState<DotStore> {
     if (this.#usableId(to) !== to) return undefined
     const delta = new DotStore()
     for (const entry of this.#entries.get(from)?.values() ?? []) {
+      if (entry.isTotal && !Number.isSafeInteger(this.totalOf(to, entry.path) + amountOf(entry))) return undefined
       if (entry.isTotal) this.#add(delta, to, entry.path, amountOf(entry))
       else this.#put(delta, to, entry)
     }
@@ -113,18 +118,18 @@ export class DotStore implements WriterState<DotStore> {
   compact(own: DotStore): DotStore {
     const span = new CausalContext()
     for (const [id, position] of own.positions()) span.add(id, 1, position)
-    own.merge(this.removeDelta(this.context.without(dotsOfEntries(this.#all())).within(span)))
+    own.merge(this.removeDelta(this.context.without(dotsOfEntries(this.entries())).within(span)))
     return own
   }
 
   growth(delta: DotStore): number {
-    return sizeOfEntries(delta.#all()) - sizeOfEntries(this.#removedBy(delta))
+    return sizeOfEntries(delta.entries()) - sizeOfEntries(this.#removedBy(delta))
   }
 
   merge(other: DotStore): boolean {
     const hasTransfers = this.writers.merge(other.writers)
     const gone = [...this.#removedBy(other)]
-    const added = [...other.#all()].filter((entry) => !this.context.has(entry))
+    const added = [...other.entries()].filter((entry) => !this.context.has(entry))
     for (const entry of gone) this.#delete(entry)
     for (const entry of added) this.#insert(entry)
     return this.context.merge(other.context) || gone.length > 0 || added.length > 0 || hasTransfers
@@ -132,7 +137,7 @@ export class DotStore implements WriterState<DotStore> {
 
   /** Writes the observed dots and the live dots. Each run takes a few bytes, however many entries it covers. */
   writeSummary(into: ByteWriter): void {
-    const live = dotsOfEntries(this.#all())
+    const live = dotsOfEntries(this.entries())
     const replicas = this.context.replicas()
     into.integer(replicas.length)
     for (const replica of replicas) {
@@ -146,8 +151,8 @@ export class DotStore implements WriterState<DotStore> {
   since(summary: ByteReader): DotStore {
     const [seen, live] = readSummary(summary)
     const delta = this.removeDelta(this.context.without(seen))
-    delta.context.merge(live.without(dotsOfEntries(this.#all())).within(this.context))
-    for (const entry of this.#all()) if (!seen.has(entry)) delta.#insert(entry)
+    delta.context.merge(live.without(dotsOfEntries(this.entries())).within(this.context))
+    for (const entry of this.entries()) if (!seen.has(entry)) delta.#insert(entry)
     delta.writers.merge(this.writers, new WriterTable().read(summary))
     return delta
   }
@@ -166,8 +171,7 @@ export class DotStore implements WriterState<DotStore> {
   }
 
   /** @throws DecodeError */
-  static read(from: ByteReader): DotStore {
-    const store = new DotStore()
+  static read(from: ByteReader, store: DotStore = new DotStore()): DotStore {
     let replica: string | undefined
     for (let left = from.count('replicas'); left > 0; left--) {
       replica = from.nextText('a replica', replica)
@@ -207,7 +211,8 @@ export class DotStore implements WriterState<DotStore> {
     }
   }
 
-  *#all(): Generator<Entry> {
+  /** Yields all entries. */
+  *entries(): Generator<Entry> {
     for (const entries of this.#entries.values()) yield* entries.values()
   }
 
@@ -220,7 +225,7 @@ export class DotStore implements WriterState<DotStore> {
    * A dot to which a faulty writer has given two different entries counts as removed, so that replicas converge.
    */
   *#removedBy(other: DotStore): Generator<Entry> {
-    for (const dot of other.context.size < this.#size ? other.context.dots() : this.#all()) {
+    for (const dot of other.context.size < this.#size ? other.context.dots() : this.entries()) {
       const entry = this.#get(dot)
       if (entry !== undefined && other.context.has(dot) && !isSame(entry, other.#get(dot))) yield entry
     }
@@ -264,9 +269,9 @@ function newestOf(entries: readonly Entry[]): Map<string, Entry> {
   return newest
 }
 
-/** Treats a non-numeric value from a peer as 0. */
+/** Treats a value from a peer that is not a safe integer as 0. */
 function amountOf(entry: Entry | undefined): number {
-  return typeof entry?.value === 'number' ? entry.value : 0
+  return Number.isSafeInteger(entry?.value) ? (entry?.value as number) : 0
 }
 
 /** Counts a number at its largest size, so that a counter at the size limit can still be updated. */

@@ -115,12 +115,20 @@ export function writeAccount(into: ByteWriter, account: Account): void {
   })
 }
 
+/**
+ * Reads a version or an incarnation. Its ceiling rises with the clock, by 32 per millisecond, so that a replica can exceed
+ * a forged one (see docs/decisions/0015).
+ */
+export function readCounter(from: ByteReader, label: string, min = 0): number {
+  return from.integer(label, min, Math.min(32 * from.maxTimestampMs, Number.MAX_SAFE_INTEGER))
+}
+
 /** @throws {DecodeError} */
 export function readAccount(from: ByteReader): Account {
   const readTransfer = (): Transfer => ({ id: from.integer('an id'), amount: from.integer('an amount') })
   return {
-    version: from.integer('a version', 1),
-    incarnation: from.integer('an incarnation'),
+    version: readCounter(from, 'a version', 1),
+    incarnation: readCounter(from, 'an incarnation'),
     isLeaving: from.integer('a flag', 0, 1) === 1,
     balance: from.integer('a balance'),
     demand: from.integer('a demand'),

@@ -1,3 +1,4 @@
+import { MAX_CLOCK_MS } from '../clocks/timestamp.ts'
 import { type Account, nextVersion, plus } from './escrow-account.ts'
 import { EscrowLedger } from './escrow-ledger.ts'
 import { completeTransfers, inTransit, isReceiptNeeded, send } from './escrow-transfers.ts'
@@ -60,7 +61,8 @@ export function reclaimDelta(current: EscrowLedger, replicas: readonly string[],
   // All accounts are marked first, because one may hold a transfer to another or have it as a witness.
   for (const replica of replicas) {
     const account = castVotes(ledger, replica, { ...ledger.get(replica), isLeaving: true })
-    put(replica, account, plus(account.version, RECLAIM_VERSION_STEP))
+    // a forged version may be at its ceiling
+    put(replica, account, plus(account.version, account.version < MAX_CLOCK_MS ? RECLAIM_VERSION_STEP : 1))
     delta.suspect(replica, account.incarnation)
   }
   for (const replica of replicas) {

@@ -4,7 +4,7 @@ import { encodeUtf8 } from '../../../base/utf8.ts'
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
 import type { CrdtState } from './crdt.ts'
-import { type Account, NEW_ACCOUNT, readAccount, readMap, writeAccount, writeMap } from './escrow-account.ts'
+import { type Account, NEW_ACCOUNT, readAccount, readCounter, readMap, writeAccount, writeMap } from './escrow-account.ts'
 import { ownerOf } from './ownership.ts'
 
 const HASH = new SipHash(new Uint8Array(16))
@@ -128,7 +128,7 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
       ledger.#tombstones.add(hash)
     }
     for (const [replica, account] of readMap(from, () => readAccount(from))) ledger.put(replica, account)
-    for (const [replica, incarnation] of readMap(from, () => from.integer('an incarnation')))
+    for (const [replica, incarnation] of readMap(from, () => readCounter(from, 'an incarnation')))
       ledger.suspect(replica, incarnation)
     return ledger
   }

@@ -1,6 +1,6 @@
 import { HearsayError } from '../../../base/errors.ts'
 import { OptionError } from '../../../base/option-error.ts'
-import { validateAmount } from './amount.ts'
+import { addWithinLimit, validateAmount } from './amount.ts'
 import type { CrdtHooks, ReplicaContext } from './crdt.ts'
 import { type Account, NEW_ACCOUNT, nextVersion, plus, withEntry } from './escrow-account.ts'
 import { handOver, isEmpty, reclaimDelta, removalDelta, volunteer } from './escrow-departures.ts'
@@ -98,14 +98,13 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   /**
    * Adds units and gives this replica the right to spend them.
    * @throws {OptionError} Unless `amount` is a positive integer.
-   * @throws {HearsayError} `ERR_TOO_LARGE` if this replica would hold more than 2^53 - 1 units; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TOO_LARGE` if this replica would have added more than 2^53 - 1 units; `ERR_CLOSED`.
    */
   add(amount = 1): void {
     const account = this.#account
-    if (!Number.isSafeInteger(this.#rightsOf(this.context.replica) + validateAmount(this.#owner, amount)))
-      throw new HearsayError('ERR_TOO_LARGE', `cannot add ${amount} units: a replica can hold at most 2^53 - 1`)
+    validateAmount(this.#owner, amount)
     this.#assertWritable()
-    this.#write({ ...account, balance: account.balance + amount })
+    addWithinLimit(this.context, amount, () => this.#write({ ...account, balance: plus(account.balance, amount) }))
   }
 
   /**

@@ -1,6 +1,6 @@
 import { validateAmount } from './amount.ts'
 import type { ReplicaContext } from './crdt.ts'
-import { CounterTable } from './counter-table.ts'
+import { CounterTable, increment } from './counter-table.ts'
 
 /**
  * A grow-only counter (Shapiro, Preguiça, Baquero, Zawirski, INRIA RR-7506, 2011, specification 6).
@@ -13,6 +13,7 @@ import { CounterTable } from './counter-table.ts'
 export class GCounter {
   static readonly kind = 'g-counter'
   static readonly State: typeof CounterTable = CounterTable
+  static readonly isCounter = true
   readonly #context: ReplicaContext<CounterTable>
 
   constructor(context: ReplicaContext<CounterTable>) {
@@ -20,14 +21,11 @@ export class GCounter {
   }
 
   get value(): number {
-    let sum = 0
-    for (const [, , count] of this.#context.state.entries()) sum += count
-    return sum
+    return this.#context.state.total
   }
 
   /** Increments the counter. @throws {OptionError} Unless `amount` is a positive integer. */
   add(amount = 1): void {
-    const { state, writer } = this.#context
-    this.#context.apply(state.incrementDelta(writer, '', validateAmount('GCounter', amount)))
+    increment(this.#context, '', validateAmount('GCounter', amount))
   }
 }

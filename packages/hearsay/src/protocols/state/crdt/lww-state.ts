@@ -21,23 +21,17 @@ export interface LwwEntry {
 }
 
 /**
- * The state of the last-writer-wins types. Equal timestamps are resolved deterministically: a value beats a tombstone,
+ * The state of an `LwwRegister`. Equal timestamps are resolved deterministically: a value beats a tombstone,
  * and the larger of two values wins.
  */
 export class LwwState implements CrdtState<LwwState> {
   readonly #entries = new Map<string, LwwEntry>()
   #latest: HybridTimestamp | undefined
   #contentBytes = 0
-  #tombstoneBytes = 0
 
   /** The encoded size of the entries that have a value. */
   get contentBytes(): number {
     return this.#contentBytes
-  }
-
-  /** The encoded size of the tombstones. */
-  get tombstoneBytes(): number {
-    return this.#tombstoneBytes
   }
 
   get latest(): HybridTimestamp | undefined {
@@ -59,11 +53,6 @@ export class LwwState implements CrdtState<LwwState> {
     return true
   }
 
-  /** Iterates over all entries, including tombstones. */
-  entries(): IterableIterator<[key: string, entry: LwwEntry]> {
-    return this.#entries.entries()
-  }
-
   growth(delta: LwwState): number {
     let bytes = delta.#contentBytes
     for (const key of delta.#entries.keys()) {
@@ -71,11 +60,6 @@ export class LwwState implements CrdtState<LwwState> {
       if (current?.value !== undefined) bytes -= sizeOf(key, current)
     }
     return bytes
-  }
-
-  compact(own: LwwState): LwwState {
-    for (const [key, entry] of this.#entries) if (entry.value === undefined && own.get(key)) own.set(key, entry)
-    return own
   }
 
   merge(other: LwwState): boolean {
@@ -125,8 +109,7 @@ export class LwwState implements CrdtState<LwwState> {
   }
 
   #count(key: string, entry: LwwEntry, sign: number): void {
-    if (entry.value === undefined) this.#tombstoneBytes += sign * sizeOf(key, entry)
-    else this.#contentBytes += sign * sizeOf(key, entry)
+    if (entry.value !== undefined) this.#contentBytes += sign * sizeOf(key, entry)
   }
 }
 

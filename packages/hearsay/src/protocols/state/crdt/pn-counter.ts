@@ -1,4 +1,5 @@
 import { OptionError } from '../../../base/option-error.ts'
+import { writerWithRoom } from './amount.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { DotStore } from './dot-store.ts'
 import type { Path } from './path-tree.ts'
@@ -15,6 +16,7 @@ export class PnCounter {
   static readonly kind = 'pn-counter'
   static readonly State: typeof DotStore = DotStore
   static readonly removesOnlyOwn = true
+  static readonly isCounter = true
   readonly #context: ReplicaContext<DotStore>
   readonly #path: Path
 
@@ -30,7 +32,8 @@ export class PnCounter {
   /** Adds `amount`, which may be negative. @throws {OptionError} Unless it is a safe integer. */
   add(amount = 1): void {
     if (!Number.isSafeInteger(amount)) throw new OptionError('PnCounter', 'amount', amount, 'an integer below 2^53')
-    const { state, writer } = this.#context
+    const { state } = this.#context
+    const writer = writerWithRoom(this.#context, amount, (id) => state.totalOf(id, this.#path))
     this.#context.apply(state.addDelta(writer, this.#path, amount))
   }
 }

@@ -90,7 +90,7 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
 
   /** Applies an application's update within the size limit. @throws {HearsayError} `ERR_TOO_LARGE` */
   update(delta: S): void {
-    this.#limits.admitUpdate(delta)
+    this.#limits.admitUpdate(delta, this.#type.isCounter === true)
     this.apply(delta)
   }
 

@@ -28,9 +28,9 @@ export class SizeLimits<S extends CrdtState<S>> {
   }
 
   /** Call before merging a local update. One that adds no content always passes. @throws {HearsayError} `ERR_TOO_LARGE` */
-  admitUpdate(delta: S): void {
+  admitUpdate(delta: S, isCounter: boolean): void {
     const growth = this.#state.growth?.(delta) ?? encodeState(delta).length
-    if (growth > 0) {
+    if (growth > 0 && !isCounter) {
       const content = (this.#state.contentBytes ?? this.#estimateContent(growth)) + growth
       if (content > MAX_CONTENT_BYTES) throw tooLarge('the update', content, MAX_CONTENT_BYTES)
       if (!this.#fits(growth)) throw tooLarge('the update', this.#estimate + growth, MAX_STATE_BYTES)

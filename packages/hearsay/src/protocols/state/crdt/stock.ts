@@ -21,6 +21,7 @@ import { castVotes } from './stock-votes.ts'
 export class Stock extends Escrow {
   static readonly kind = 'stock'
   static readonly State: typeof EscrowLedger = EscrowLedger
+  static readonly isCounter = true
 
   constructor(context: ReplicaContext<EscrowLedger>) {
     super(context, 'Stock')

@@ -1,6 +1,5 @@
-import { validateAmount } from './amount.ts'
+import { addWithinLimit, validateAmount, writerWithRoom } from './amount.ts'
 import { OptionError } from '../../../base/option-error.ts'
-import { HearsayError } from '../../../base/errors.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { checkKey } from './names.ts'
 import {
@@ -44,10 +43,11 @@ export class TopK {
    * @throws {OptionError} Unless `times` is a positive integer.
    */
   add(item: string, times = 1): void {
-    const { state, writer } = this.#context
+    const context = this.#context
+    const writer = writerWithRoom(context, validateAmount('TopK', times), (id) => context.state.progressOf(id))
     const delta = new TopKState()
-    delta.replace(writer, addToCounters(state.get(writer), checkKey(item), validateAmount('TopK', times)))
-    this.#context.apply(delta)
+    delta.replace(writer, addToCounters(context.state.get(writer), checkKey(item), times))
+    addWithinLimit(context, times, () => context.apply(delta))
   }
 
   /** Returns up to `limit` items, most frequent first. */
@@ -59,8 +59,6 @@ export class TopK {
 
 /** One Space-Saving step: when full, a new item evicts the rarest one and inherits its count as the error. */
 function addToCounters({ total, items }: ItemCounters, item: string, times: number): ItemCounters {
-  if (!Number.isSafeInteger(total + times))
-    throw new HearsayError('ERR_TOO_LARGE', 'the total count of this replica would exceed the largest safe integer')
   const counts = new Map(items)
   const known = counts.get(item) ?? unlistedEstimate(items)
   if (!counts.has(item) && counts.size === CAPACITY) counts.delete(rarestOf(items))

@@ -5,6 +5,8 @@ import { MAX_PIECES, type Piece, PieceError, type PieceScope, signPiece, type Un
 
 /** A piece takes part in at most this many failed comparisons, so that false ranges cannot cause quadratic decoding. */
 const MAX_MISMATCHES = 8
+/** The limit of one author's pieces, together with those that have none. The rest stays available to the other members. */
+const MAX_AUTHOR_BYTES = 0.75 * MAX_STATE_BYTES
 
 /**
  * The signed pieces whose merge is a value's state in strict mode. A piece is dropped only for one that is found to
@@ -77,6 +79,11 @@ export class PieceSet<S extends CrdtState<S>> {
     }
     if (changed.size === 0) return false
     if (remote && total > Math.max(this.#bytes, MAX_STATE_BYTES)) throw tooLarge('merging', total, MAX_STATE_BYTES)
+    for (const [author, kept] of remote ? changed : []) {
+      const share = sizeOf(kept) + (author === '' ? 0 : sizeOf(changed.get('') ?? this.of('')))
+      if (share > MAX_AUTHOR_BYTES && sizeOf(kept) > Math.max(sizeOf(this.of(author)), MAX_AUTHOR_BYTES / 64))
+        throw tooLarge("merging one member's updates", share, MAX_AUTHOR_BYTES)
+    }
     for (const [author, id, position] of remote ? referenced : [])
       if (position > (signed.get(id) ?? this.#positions.get(id) ?? 0))
         throw new PieceError(author, 'refers to an update that its writer is not known to have made', false)

@@ -17,7 +17,7 @@ const HEADER = {
 export const VALUES_PROTOCOL: Protocol<CrdtReplicatorMessage, CrdtReplicatorEvent> = {
   name: 'values',
   id: 9,
-  version: 1,
+  version: 2,
   tags: VALUES_TAGS,
   codecs: {
     [VALUES_TAGS.digest]: record({ ...HEADER, hash: UINT, request: UINT, isQuery: FLAG, isReply: FLAG }),
