@@ -426,7 +426,8 @@ class FolderStorage extends MemoryStorage implements ClosableStorage {
   /** For each uncommitted write, oldest first, the records that it replaced. */
   readonly #undoLog = new Set<readonly StorageWrite[]>()
   #committed = Promise.resolve()
-  #hasFailed = false
+  /** After a failure, the growth and the callback of each write that waits for a retry. */
+  #retained: [undo: readonly StorageWrite[], growth: number, onDurable: () => void][] | undefined
   #isClosed = false
 
   /** Takes over the committed records of the folder's previous storage, which its ended process may still use. */
@@ -457,6 +458,17 @@ class FolderStorage extends MemoryStorage implements ClosableStorage {
     this.#committed = Promise.resolve().then(() => this.#commit(undo, growth, onDurable))
   }
 
+  async retry(): Promise<void> {
+    await this.#committed
+    const retained = this.#isClosed ? [] : (this.#retained ?? [])
+    let [growth, peak] = [0, 0]
+    for (const write of retained) peak = Math.max(peak, (growth += write[1]))
+    if (retained.length === 0) return
+    this.#volume.assertWritable(peak)
+    this.#retained = undefined
+    for (const write of retained) this.#commit(...write)
+  }
+
   async close(): Promise<void> {
     if (this.#isClosed) return
     this.#isClosed = true
@@ -465,9 +477,10 @@ class FolderStorage extends MemoryStorage implements ClosableStorage {
   }
 
   #commit(undo: readonly StorageWrite[], growth: number, onDurable: () => void): void {
-    if (this.#hasFailed || this.#folder.storage !== this || this.#folder.lockedBy === undefined) return
+    if (this.#folder.storage !== this || this.#folder.lockedBy === undefined) return
+    if (this.#retained !== undefined) return void this.#retained.push([undo, growth, onDurable])
     const error = this.#volume.writeError(growth)
-    this.#hasFailed = error !== undefined
+    if (error !== undefined) this.#retained = [[undo, growth, onDurable]]
     if (error !== undefined) return this.#onFailure(error)
     this.#undoLog.delete(undo)
     this.#folder.bytes += growth

@@ -27,6 +27,17 @@ describe('Gauge', () => {
     }
   })
 
+  it('stays exact if a member pauses for a few seconds early in a round', async () => {
+    const net = virtualNetwork({ seed: 1 })
+    const nodes = await createConnectedCluster(net, 4)
+    const gauges = nodes.map((node) => node.aggregate('load'))
+    for (const [i, gauge] of gauges.entries()) gauge.set(10 ** i)
+    await net.until(() => gauges[0]?.latest !== undefined, EPOCH_MS, 10)
+    net.block(nodes[3] as HearsayNode, 4500)
+    await net.advance(EPOCH_MS)
+    expect(gauges[0]?.latest?.sum.value).toBeCloseTo(1111, 1)
+  })
+
   it('calls its source every epoch, and ends its iterators on close', async () => {
     const net = virtualNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]

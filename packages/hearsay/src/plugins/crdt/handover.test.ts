@@ -3,20 +3,33 @@ import { createConnectedCluster } from '../../../../../test/support/virtual-clus
 import type { HearsayNode, NodeWarning } from '../../index.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { GCounter, LwwMap, OrSet, type ReplicaContext } from '../../protocols/state/index.ts'
-import type { LwwState } from '../../protocols/state/crdt/lww-state.ts'
+import { LwwState } from '../../protocols/state/crdt/lww-state.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 
 type Pair = [HearsayNode, HearsayNode]
 type Trio = [HearsayNode, HearsayNode, HearsayNode]
 
 /** A type whose handover has two steps: the closing replica names a successor, which must accept. */
-class Baton extends LwwMap {
+class Baton {
+  static readonly kind = 'baton'
+  static readonly State = LwwState
+  readonly #context: ReplicaContext<LwwState>
   readonly #replica: string
   #successor: string | undefined
 
   constructor(context: ReplicaContext<LwwState>) {
-    super(context)
+    this.#context = context
     this.#replica = context.replica
+  }
+
+  get(key: string): unknown {
+    return this.#context.state.get(key)?.value
+  }
+
+  set(key: string, value: string): void {
+    const delta = new LwwState()
+    delta.set(key, { value, stamp: this.#context.clock.next(this.#context.state.get(key)?.stamp) })
+    this.#context.apply(delta)
   }
 
   onClose([successor]: readonly string[]): void {

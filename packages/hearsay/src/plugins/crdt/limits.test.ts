@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { YjsDocument } from '../../adapters/yjs/index.ts'
 import type { HearsayNode, NodeWarning } from '../../index.ts'
-import { LwwState } from '../../protocols/state/crdt/lww-state.ts'
+import { DotStore } from '../../protocols/state/crdt/dot-store.ts'
 import { LwwMap, LwwRegister, MvRegister, OrMap, OrSet, TopK } from '../../protocols/state/index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 
@@ -90,7 +90,7 @@ describe('the size limit of a CRDT', () => {
   it('is checked without encoding the state, even at the limit', async () => {
     const map = (await virtualNetwork().createNode()).crdt('x', LwwMap).value
     map.set('large', new Uint8Array(8 * MIB - 1000))
-    const write = vi.spyOn(LwwState.prototype, 'write')
+    const write = vi.spyOn(DotStore.prototype, 'write')
     for (let i = 0; i < 100; i++) {
       map.set(`${i}`, 'x'.repeat(900))
       expect(() => map.set('more', 'x'.repeat(900))).toThrow(TOO_LARGE)
@@ -109,7 +109,7 @@ describe('the size limit of a CRDT', () => {
     expect(notes.doc.getArray('page').toJSON()).toEqual(['kept'])
   })
 
-  it('applies to the tombstones of an LwwMap separately', async () => {
+  it('does not count the deleted keys of an LwwMap', async () => {
     const map = (await virtualNetwork().createNode()).crdt('x', LwwMap).value
     map.set('old', 1)
     map.delete('old')
@@ -117,7 +117,7 @@ describe('the size limit of a CRDT', () => {
       map.set(key, 1)
       map.delete(key)
     }
-    expect(() => map.set('new', 1)).toThrow(/tombstones.*8388608.*OrMap or a store/)
+    map.set('new', 1)
     map.set('old', bytes(6))
     expect(map.get('old')).toHaveLength(6 * MIB)
   })
@@ -141,7 +141,7 @@ describe('the size limit of a CRDT', () => {
     const [a, b] = (await separateWriters(net, 2)) as Pair
     const [full, own] = [a.crdt('x', LwwMap), b.crdt('x', LwwMap)]
     // a member that ignores the limit
-    const contentBytes = vi.spyOn(LwwState.prototype, 'contentBytes', 'get').mockReturnValue(0)
+    const contentBytes = vi.spyOn(DotStore.prototype, 'contentBytes', 'get').mockReturnValue(0)
     for (let i = 0; i < 3; i++) full.value.set(`${i}`, bytes(6))
     contentBytes.mockRestore()
     const warnings: NodeWarning[] = []

@@ -72,6 +72,20 @@ function elementOf(writer: string, element: string): DotStore {
   return new DotStore().putDelta(writer, [element], null, new CausalContext())
 }
 
+it('leaves room for the others if a member fills a counter in strict mode', async () => {
+  const { net, a, b, m, target } = await attacked(true, GCounter)
+  for (const [i, bytes] of [2 ** 24, 2 ** 23 - 9000, 2 ** 23 + 7000].entries()) {
+    const delta = new CounterTable()
+    delta.raise(`m/@${i}`, 'x'.repeat(bytes), 1)
+    m.sendCrdt(target, m.craftCrdt(target, delta), 'b')
+    await net.advance(100)
+  }
+  const before = b.value.value
+  for (const { value } of [a, b]) value.add(10)
+  await net.advance(100)
+  expect([before, b.value.value]).toEqual([2, 22])
+})
+
 describe.each([
   ['fails in strict mode', true],
   ['succeeds otherwise', false],
@@ -113,7 +127,6 @@ describe.each([
   it.each<[string, (delta: EscrowLedger, victim: string) => unknown]>([
     ['rewriting', (delta, victim) => delta.put(victim, { ...NEW_ACCOUNT, version: 1000 })],
     ['removing', (delta, victim) => delta.remove(victim)],
-    ['suspecting for good', (delta, victim) => delta.suspect(victim, Number.MAX_SAFE_INTEGER)],
   ])("%s another member's escrow account", async (_how, forge) => {
     const { net, a, b, attack } = await attacked(strict, BoundedCounter)
     a.value.add(10)
@@ -123,6 +136,19 @@ describe.each([
     await attack(delta)
     expect((await net.settle(b.take(10))).granted).toBe(strict)
   })
+
+  it.each([2 ** 52, Number.MAX_SAFE_INTEGER])(
+    'never, by suspecting incarnation %d of an account',
+    async (incarnation) => {
+      const { net, a, b, attack } = await attacked(strict, BoundedCounter)
+      a.value.add(10)
+      await net.advance(1000)
+      const delta = new EscrowLedger()
+      delta.suspect(a.replica, incarnation)
+      await attack(delta)
+      expect((await net.settle(b.take(10))).granted).toBe(true)
+    },
+  )
 
   it("reclaiming another member's rights", async () => {
     const { net, a, b } = await attacked(strict, BoundedCounter)

@@ -181,6 +181,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     } catch (error) {
       this.#fail(error)
     }
+    if (this.hasFailed) this.#context.use(diskMonitor()).clear(this.path)
     if (this.#waiting.length === 0) return
     this.failure = new HearsayError('ERR_CLOSED', `value "${this.#header.name}" was closed before it was saved`)
     this.#release(Number.POSITIVE_INFINITY)

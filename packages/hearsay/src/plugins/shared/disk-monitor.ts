@@ -15,6 +15,8 @@ export interface DiskMonitor {
    * @param retry - Is called until it resolves. Default: writes and removes a small file next to `path`.
    */
   report(subject: string, path: string, error: unknown, retry?: () => Promise<unknown>): void
+  /** Ends the finding and the retries for a path that is no longer in use. */
+  clear(path: string): void
 }
 
 /** Provides a node's {@link DiskMonitor}. */
@@ -32,6 +34,7 @@ export function diskMonitor(): Plugin<DiskMonitor> {
       }
       context.diagnose(() => [...faults.values()])
       return {
+        clear: (path) => void faults.delete(path),
         report(subject, path, error, retry) {
           const { code, message } = fileError(error, path)
           const isFull = retry === undefined && faults.size >= MAX_FAULTS

@@ -57,9 +57,8 @@ export function missingFindings({ subject, missing }: Pick<Syncing, 'subject' | 
   return [
     {
       code: 'ERR_NOT_CAUGHT_UP',
-      message: `the state of ${subject} is unknown, because members that may hold it are unreachable or have a failed disk: ${names}`,
-      advice:
-        'Reconnect or repair them. If they are gone for good, call node.remove(NAME) or run `hearsay force-leave NAME`',
+      message: `the state of ${subject} is unknown, because members that may hold it are unreachable: ${names}`,
+      advice: 'Reconnect them. If they are gone for good, call node.remove(NAME) or run `hearsay force-leave NAME`',
     },
   ]
 }

@@ -106,7 +106,7 @@ export class StoreRegistry {
       const onFailure = (error: Error): void => this.#onFailure(name, durable as string, error)
       const isFolder = typeof durable === 'string'
       const storage = isFolder ? await this.#context.host.openStorage(durable, onFailure) : durable
-      return await this.#register(name, checked, storage, isFolder ? `the folder ${durable}` : 'the storage')
+      return await this.#register(name, checked, storage, isFolder ? durable : undefined)
     } finally {
       this.#opening.delete(name)
     }
@@ -129,17 +129,23 @@ export class StoreRegistry {
     name: string,
     options: ValidatedStoreOptions<T>,
     storage: ClosableStorage | undefined,
-    place: string,
+    folder: string | undefined,
   ): Promise<ReplicatedStore<T>> {
     try {
       this.#assertMayOpen(name, options.signal)
-      if (storage !== undefined) claimStorage(storage, name, place)
+      if (storage !== undefined)
+        claimStorage(storage, name, folder === undefined ? 'the storage' : `the folder ${folder}`)
       const { trust, node } = this.#context
       const signatures = trust && new RecordSignatures(trust, name, node.name)
       const unverified = signatures && storage ? await this.#verify(name, storage, signatures, options.signal) : []
       const store = new OpenStore(this.#services, name, options, storage, signatures && { signatures, unverified })
       this.#stores.set(name, store)
-      void store.released.then(() => this.#stores.get(name) === store && this.#stores.delete(name))
+      void store.released.then(() => {
+        if (this.#stores.get(name) !== store) return
+        this.#stores.delete(name)
+        this.#untrustedAt.delete(name)
+        if (folder !== undefined) this.#disk.clear(folder)
+      })
       return new ReplicatedStore(store, options.signal)
     } catch (error) {
       await storage?.close?.()

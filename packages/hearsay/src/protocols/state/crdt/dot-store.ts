@@ -32,7 +32,7 @@ export class DotStore implements WriterState<DotStore> {
 
   /** The encoded size of the entries. */
   get contentBytes(): number {
-    this.#contentBytes ??= sizeOfEntries(this.entries())
+    this.#contentBytes ??= this.sizeOf(this.entries())
     return this.#contentBytes
   }
 
@@ -123,7 +123,7 @@ export class DotStore implements WriterState<DotStore> {
   }
 
   growth(delta: DotStore): number {
-    return sizeOfEntries(delta.entries()) - sizeOfEntries(this.#removedBy(delta))
+    return this.sizeOf(delta.entries()) - this.sizeOf(this.#removedBy(delta))
   }
 
   merge(other: DotStore): boolean {
@@ -180,6 +180,11 @@ export class DotStore implements WriterState<DotStore> {
     }
     store.writers.read(from)
     return store
+  }
+
+  /** Returns what entries count toward {@link contentBytes}. */
+  protected sizeOf(entries: Iterable<Entry>): number {
+    return sizeOfEntries(entries)
   }
 
   /** Returns the id under which a writer writes: its own, unless a peer's delta has used up the numbers of that id. */
@@ -239,14 +244,14 @@ export class DotStore implements WriterState<DotStore> {
     this.context.add(replica, n)
     this.#tree.insert(entry)
     this.#size++
-    if (this.#contentBytes !== undefined) this.#contentBytes += sizeOfEntries([entry])
+    if (this.#contentBytes !== undefined) this.#contentBytes += this.sizeOf([entry])
   }
 
   #delete(entry: Entry): void {
     this.#entries.get(entry.replica)?.delete(entry.n)
     this.#tree.remove(entry)
     this.#size--
-    if (this.#contentBytes !== undefined) this.#contentBytes -= sizeOfEntries([entry])
+    if (this.#contentBytes !== undefined) this.#contentBytes -= this.sizeOf([entry])
   }
 }
 

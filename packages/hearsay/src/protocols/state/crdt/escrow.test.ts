@@ -155,14 +155,15 @@ describe.each<EscrowType>([BoundedCounter, Stock])('$kind', (type) => {
   it('tolerates forged accounts', () => {
     const name = fc.constantFrom('a', 'b', 'c', 'z')
     const count = fc.oneof(fc.nat(9), fc.constantFrom(Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER - 1))
+    const counter = count.map((n) => (n > 9 ? n - 2 ** 52 : n)) // just below the ceiling
     const optional = <T>(value: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> => fc.option(value, { nil: undefined })
     const byName = <T>(value: fc.Arbitrary<T>): fc.Arbitrary<Map<string, T>> =>
       fc.array(fc.tuple(name, value), { maxLength: 3 }).map((entries) => new Map(entries))
     const transfers = byName(fc.record({ id: count, amount: count }))
     const witnesses = fc.array(name, { minLength: 1, maxLength: 5 })
     const account = fc.record({
-      version: count.map((n) => Math.max(n, 1)),
-      incarnation: count,
+      version: counter.map((n) => Math.max(n, 1)),
+      incarnation: counter,
       isLeaving: fc.boolean(),
       balance: count,
       demand: count,
@@ -176,8 +177,9 @@ describe.each<EscrowType>([BoundedCounter, Stock])('$kind', (type) => {
       votes: byName(fc.record({ reserve: count, granted: count, heir: optional(name), inherited: optional(count) })),
     })
     fc.assert(
-      fc.property(byName(account), byName(count), (accounts, suspicions) => {
-        const all = createReplicas(type, 'abc')
+      fc.property(byName(account), byName(counter), (accounts, suspicions) => {
+        let now = 0
+        const all = createReplicas(type, 'abc', () => now++)
         const forged = new EscrowLedger()
         for (const [replica, content] of accounts) forged.put(replica, content)
         for (const [replica, incarnation] of suspicions) forged.suspect(replica, incarnation)

@@ -98,13 +98,14 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   /**
    * Adds units and gives this replica the right to spend them.
    * @throws {OptionError} Unless `amount` is a positive integer.
-   * @throws {HearsayError} `ERR_TOO_LARGE` if this replica would have added more than 2^53 - 1 units; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TOO_LARGE` if this replica would hold more than 2^53 - 1 units of its own adding; `ERR_CLOSED`.
    */
   add(amount = 1): void {
     const account = this.#account
     validateAmount(this.#owner, amount)
     this.#assertWritable()
-    addWithinLimit(this.context, amount, () => this.#write({ ...account, balance: plus(account.balance, amount) }))
+    const write = (): void => this.#write({ ...account, balance: plus(account.balance, amount) })
+    addWithinLimit(this.context, amount, write, this.#rightsOf(this.context.replica))
   }
 
   /**

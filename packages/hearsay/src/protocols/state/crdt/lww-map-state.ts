@@ -2,6 +2,7 @@ import { compareTimestamps, type HybridTimestamp, MAX_LOGICAL } from '../clocks/
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import { compareValues, type PlainValue } from '../encoding/plain-value.ts'
 import { DotStore } from './dot-store.ts'
+import type { Entry } from './path-tree.ts'
 
 /** The value of an entry: the timestamp of a write, and its value unless it is a deletion. */
 export type StampedValue = readonly [wallMs: number, logical: number, node: number, value?: PlainValue]
@@ -24,6 +25,11 @@ export class LwwMapState extends DotStore {
       if (stamp.wallMs >= (state.latest?.wallMs ?? 0)) state.latest = stamp
     }
     return state
+  }
+
+  /** Tombstones are not content. */
+  protected override sizeOf(entries: Iterable<Entry>): number {
+    return super.sizeOf([...entries].filter(({ value }) => (value as StampedValue).length > 3))
   }
 }
 

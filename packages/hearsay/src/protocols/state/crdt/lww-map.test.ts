@@ -2,13 +2,14 @@ import { describe, expect, it } from 'vitest'
 import { createReplicas, exchange } from '../../../../../../test/support/replicas.ts'
 import { HybridClock } from '../clocks/hybrid-clock.ts'
 import { MAX_FUTURE_MS } from '../clocks/timestamp.ts'
-import { decodeState } from './crdt.ts'
+import { decodeState, encodeState } from './crdt.ts'
 import { LwwMap } from './lww-map.ts'
 import { LwwRegister } from './lww-register.ts'
 import { CrdtReplica } from './replica.ts'
+import type { LwwMapState } from './lww-map-state.ts'
 import type { LwwState } from './lww-state.ts'
 
-type TestReplica<Api> = CrdtReplica<LwwState, Api>
+type TestReplica<Api> = CrdtReplica<Api extends LwwMap ? LwwMapState : LwwState, Api>
 
 describe('LwwMap', () => {
   it('keeps the last write or deletion of each key', () => {
@@ -26,6 +27,56 @@ describe('LwwMap', () => {
     expect([a.value.delete('door'), a.value.delete('door')]).toEqual([true, false])
     exchange([a, b])
     expect([b.value.get('door'), [...b.value.entries()]]).toEqual([undefined, [['lamp', 'on']]])
+  })
+
+  /** Sets and deletes keys of 250 bytes, within the size limits that a node applies. */
+  function churn(replica: TestReplica<LwwMap>, count: number): void {
+    const apply = (delta: LwwMapState): void => replica.update(delta)
+    const { state, clock, writer } = replica
+    const map = new LwwMap({ ...replica, state, clock, writer, apply, assertWritable() {}, publish() {} })
+    for (let i = 0; i < count; i++) {
+      map.set(`${i}`.padStart(250, 'k'), 1)
+      map.delete(`${i}`.padStart(250, 'k'))
+    }
+  }
+
+  it('stays small while keys come and go', () => {
+    const [a] = createReplicas(LwwMap, 'a', () => 0) as [TestReplica<LwwMap>]
+    churn(a, 40_000)
+    expect([...a.value.entries()]).toEqual([])
+    expect(a.encode().length).toBeLessThan(270_000)
+  })
+
+  it('lets a deletion win over an older concurrent write, also after its tombstone is gone', () => {
+    let now = 0
+    const [a, b, stale] = createReplicas(LwwMap, 'abc', () => now++) as TestReplica<LwwMap>[] as [
+      TestReplica<LwwMap>,
+      TestReplica<LwwMap>,
+      TestReplica<LwwMap>,
+    ]
+    a.value.set('door', 'open')
+    exchange([a, b, stale])
+    b.value.set('door', 'ajar')
+    a.value.delete('door')
+    a.receive(b.encode())
+    expect(a.value.get('door')).toBeUndefined()
+    churn(a, 2000)
+    expect(a.state.at(['door'])).toEqual([])
+    exchange([stale, b, a])
+    expect([a, b, stale].map(({ value }) => [...value.entries()])).toEqual([[], [], []])
+  })
+
+  it('does not uncover an old value on a replica that has missed a delta', () => {
+    let now = 0
+    const [b] = createReplicas(LwwMap, 'b') as [TestReplica<LwwMap>]
+    const deltas: Uint8Array[] = []
+    const clock = new HybridClock(() => now++, { node: 1 })
+    const a = new CrdtReplica(LwwMap, { replica: 'a', clock, onDelta: (delta) => deltas.push(encodeState(delta)) })
+    for (const value of ['first', 'second']) a.value.set('door', value)
+    a.value.delete('door')
+    churn(a, 2000)
+    for (const delta of deltas.toSpliced(1, 1)) b.receive(delta)
+    expect(b.value.get('door')).toBeUndefined()
   })
 
   it('lets a replica with a slow clock overwrite a write that it has seen', () => {

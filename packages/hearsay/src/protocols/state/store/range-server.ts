@@ -20,6 +20,7 @@ export interface RangeServerHost {
   /** The timer kind for which the owner must call {@link RangeServer.onTimer}. */
   readonly timer: number
   readonly wallMs: () => number
+  readonly isStorageFailing: () => boolean
   readonly maxPageRecords: number
   readonly onInvalidMessage: (from: PeerId, reason: string) => void
 }
@@ -113,7 +114,9 @@ export class RangeServer {
   }
 
   #respond(to: PeerId, response: StoreMessage): void {
-    this.#host.records.whenFlushed(() => this.#host.bandwidth.send(to, response))
+    const send = (): void => void this.#host.bandwidth.send(to, response)
+    if (this.#host.isStorageFailing()) send()
+    else this.#host.records.whenFlushed(send)
   }
 }
 

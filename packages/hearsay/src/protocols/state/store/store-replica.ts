@@ -75,6 +75,8 @@ export class StoreReplica implements Layer<StoreMessage> {
   readonly backups: ReplicaBackups
   /** Present in strict mode. */
   readonly signatures: RecordSignatures | undefined
+  /** While it is true, the replica serves records that are not durable, as an in-memory replica does. */
+  isStorageFailing = false
   readonly #env: Env<StoreMessage>
   readonly #wallMs: () => number
   readonly #policies: ConflictPolicies
@@ -154,6 +156,7 @@ export class StoreReplica implements Layer<StoreMessage> {
       timer: TIMER.server,
       wallMs,
       maxPageRecords,
+      isStorageFailing: () => this.isStorageFailing,
       onInvalidMessage,
     })
     this.#antiEntropy = new StoreAntiEntropy(env, {

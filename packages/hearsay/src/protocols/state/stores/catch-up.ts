@@ -7,6 +7,7 @@ import { hasStatus, type StorePeer, type StorePeers } from './store-peers.ts'
 export interface SyncHost {
   readonly replica: StoreReplica
   readonly peers: StorePeers
+  readonly isCatchingUp: boolean
   /** The unreachable members that the first sync waits for. */
   readonly missing: readonly string[]
   /** Continues the search for peers. Returns it if no further replica is expected among the live members. */
@@ -63,6 +64,8 @@ export class CatchUp {
     const search = this.#host.finishSearch()
     if (search === undefined) return
     if (remaining.length > 0) return this.#sync(this.#pick(remaining), false)
+    const failed = peers.failed.find(({ id }) => !this.#synced.has(id))
+    if (failed !== undefined && this.#host.isCatchingUp) return this.#sync(failed.id, false)
     // there may be more holders than the replica keeps peers
     const holder = search.holders.find((id) => !this.#synced.has(id) && !this.#failed.has(id) && !peers.get(id))
     if (holder !== undefined && peers.add(holder, true) !== undefined) return this.#sync(holder, false)
@@ -92,7 +95,7 @@ export class CatchUp {
     this.#state = 'syncing'
     replica.compareWith(peer, (difference) => {
       if (difference === undefined) return this.#onFailed(peer)
-      if (difference.missingRemotely === 0) return onSynced()
+      if (difference.missingRemotely === 0 || peers.failed.some(({ id }) => id === peer)) return onSynced()
       replica.requestPull(peer, (isStored) => {
         const known = peers.get(peer)
         const isStaying = known !== undefined && hasStatus(known, 'leaving') === false

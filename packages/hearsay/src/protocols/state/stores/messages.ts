@@ -16,7 +16,7 @@ export const REPLICA_STATUS = {
   leaving: 2,
   /** The replica is on disk. */
   durable: 4,
-  /** The replica's storage has failed. It still takes pushes for its readers, but cannot compare or confirm. */
+  /** The replica's storage has failed. It still takes pushes and serves a first sync, but cannot confirm. */
   failed: 8,
 } as const
 

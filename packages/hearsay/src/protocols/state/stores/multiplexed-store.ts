@@ -5,6 +5,7 @@ import { hashText } from '../../../base/text-hash.ts'
 import { encodeUtf8 } from '../../../base/utf8.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { PeerDiscovery, PeerSearch } from '../../../core/ports.ts'
+import { STORE_TAGS } from '../store/messages.ts'
 import type { StoreOptions } from '../store/options.ts'
 import { StoreReplica, type StoreReplicaSetup } from '../store/store-replica.ts'
 import { CatchUp } from './catch-up.ts'
@@ -112,10 +113,7 @@ export class MultiplexedStore {
 
   /** The unreachable members that the first sync waits for. A replica that has synced before is complete without them. */
   get missing(): readonly string[] {
-    if (!this.isCatchingUp || this.#search === undefined) return []
-    const { missing, holders } = this.#search
-    const failed = this.peers.failed.filter(({ id }) => holders.includes(id))
-    return [...missing, ...failed.flatMap(({ id }) => this.#ports.members.nameOf(id) ?? [])]
+    return this.isCatchingUp ? (this.#search?.missing ?? []) : []
   }
 
   /** Continues the search for peers. Returns it if no further replica is expected among the live members. */
@@ -164,12 +162,14 @@ export class MultiplexedStore {
 
   /** Tells the peers not to wait for this replica any more. */
   onStorageFailure(): void {
+    this.replica.isStorageFailing = true
     this.#setStatus(this.#status | REPLICA_STATUS.failed)
   }
 
   /** Takes part in syncs again, and repairs what this replica has missed or could not send. */
   onStorageRecovery(): void {
     this.#unsavedBytes = 0
+    this.replica.isStorageFailing = false
     this.#setStatus(this.#status & ~REPLICA_STATUS.failed)
     this.catchUp(() => {})
   }
@@ -252,7 +252,7 @@ export class MultiplexedStore {
   }
 
   #hasRoomFor(message: Addressed): boolean {
-    if (!this.hasFailed) return true
+    if (!this.hasFailed || message.tag === STORE_TAGS.summarize || message.tag === STORE_TAGS.fetch) return true
     this.#unsavedBytes +=
       MESSAGE_BYTES + ('records' in message ? message.records.reduce((sum, { length }) => sum + length, 0) : 0)
     return this.#unsavedBytes <= MAX_UNSAVED_BYTES

@@ -7,7 +7,6 @@ import { REPLICA_STATUS } from './messages.ts'
 /** The members that support stores. */
 export interface StoreMembers extends PeerSampler {
   includes(peer: PeerId): boolean
-  nameOf(peer: PeerId): string | undefined
   /** Also accepts this node's own id. */
   locationOf(peer: PeerId): MemberLocation
   /** Returns a random number that identifies a live peer, and is the same on every node. */

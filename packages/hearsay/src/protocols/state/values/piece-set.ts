@@ -80,7 +80,9 @@ export class PieceSet<S extends CrdtState<S>> {
     if (changed.size === 0) return false
     if (remote && total > Math.max(this.#bytes, MAX_STATE_BYTES)) throw tooLarge('merging', total, MAX_STATE_BYTES)
     for (const [author, kept] of remote ? changed : []) {
-      const share = sizeOf(kept) + (author === '' ? 0 : sizeOf(changed.get('') ?? this.of('')))
+      const others = author === '' ? [...this.#byAuthor.keys(), ...changed.keys()].filter(Boolean) : ['']
+      const share =
+        sizeOf(kept) + others.reduce((max, name) => Math.max(max, sizeOf(changed.get(name) ?? this.of(name))), 0)
       if (share > MAX_AUTHOR_BYTES && sizeOf(kept) > Math.max(sizeOf(this.of(author)), MAX_AUTHOR_BYTES / 64))
         throw tooLarge("merging one member's updates", share, MAX_AUTHOR_BYTES)
     }
