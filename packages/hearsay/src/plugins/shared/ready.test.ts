@@ -56,8 +56,8 @@ describe.each(Object.entries(REPLICATED))('ready() of a %s', (feature, open) => 
     return { net, nodes, holder }
   }
 
-  const large = feature === 'mailbox' ? [] : [[70, 0] as const]
-  it.each([[2, 0], [3, 2500], [3, 200_000], ...large])(
+  const large: [number, number][] = feature === 'mailbox' ? [] : [[70, 0]]
+  it.each<[number, number]>([[2, 0], [3, 2500], [3, 200_000], ...large])(
     'waits for the only holder among %i members, which paused %i ms earlier',
     async (size, pausedMs) => {
       const { net, holder } = await withHolder(size)

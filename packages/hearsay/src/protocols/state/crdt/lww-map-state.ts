@@ -14,14 +14,15 @@ export class LwwMapState extends DotStore {
 
   /** @throws {DecodeError} */
   static override read(from: ByteReader): LwwMapState {
-    const state: LwwMapState = DotStore.read(from, new LwwMapState())
+    const state = new LwwMapState()
+    DotStore.read(from, state)
     const limits = [Math.min(from.maxTimestampMs, Number.MAX_SAFE_INTEGER), MAX_LOGICAL, 0xffffffff]
     for (const { path, value } of state.entries()) {
       const isStamped =
         Array.isArray(value) && limits.every((max, i) => Number.isInteger(value[i]) && value[i] >= 0 && value[i] <= max)
       if (!isStamped || path.length !== 1 || typeof path[0] !== 'string')
         from.fail('an entry has no key, or its timestamp is invalid or later than the allowed clock skew permits')
-      const stamp = stampOf(value as StampedValue)
+      const stamp = stampOf(value as unknown as StampedValue)
       if (stamp.wallMs >= (state.latest?.wallMs ?? 0)) state.latest = stamp
     }
     return state

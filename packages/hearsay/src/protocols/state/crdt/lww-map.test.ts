@@ -6,10 +6,10 @@ import { decodeState, encodeState } from './crdt.ts'
 import { LwwMap } from './lww-map.ts'
 import { LwwRegister } from './lww-register.ts'
 import { CrdtReplica } from './replica.ts'
-import type { LwwMapState } from './lww-map-state.ts'
+import type { DotStore } from './dot-store.ts'
 import type { LwwState } from './lww-state.ts'
 
-type TestReplica<Api> = CrdtReplica<Api extends LwwMap ? LwwMapState : LwwState, Api>
+type TestReplica<Api> = Api extends LwwMap ? CrdtReplica<DotStore, Api> : CrdtReplica<LwwState, Api>
 
 describe('LwwMap', () => {
   it('keeps the last write or deletion of each key', () => {
@@ -31,7 +31,7 @@ describe('LwwMap', () => {
 
   /** Sets and deletes keys of 250 bytes, within the size limits that a node applies. */
   function churn(replica: TestReplica<LwwMap>, count: number): void {
-    const apply = (delta: LwwMapState): void => replica.update(delta)
+    const apply = (delta: DotStore): void => replica.update(delta)
     const { state, clock, writer } = replica
     const map = new LwwMap({ ...replica, state, clock, writer, apply, assertWritable() {}, publish() {} })
     for (let i = 0; i < count; i++) {

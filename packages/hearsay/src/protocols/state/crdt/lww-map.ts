@@ -22,10 +22,10 @@ const UNSWEPT_BYTES = new WeakMap<DotStore, number>()
  */
 export class LwwMap {
   static readonly kind = 'lww-map'
-  static readonly State: typeof LwwMapState = LwwMapState
-  readonly #context: ReplicaContext<LwwMapState>
+  static readonly State: typeof DotStore = LwwMapState
+  readonly #context: ReplicaContext<DotStore>
 
-  constructor(context: ReplicaContext<LwwMapState>) {
+  constructor(context: ReplicaContext<DotStore>) {
     this.#context = context
   }
 
