@@ -2,8 +2,8 @@ import { AggregatingCluster } from '../../packages/lab/src/experiments/aggregati
 import { applySchedule } from '../../packages/hearsay/src/sim/index.ts'
 import type { Aggregates, AggregatedEvent } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
-import { endFaults } from '../swarm/heal.ts'
-import { planOf, SETTLE_MS } from '../swarm/plan.ts'
+import { endFaults } from '../support/heal.ts'
+import { planOf, SETTLE_MS } from '../support/fault-plan.ts'
 
 /** The outcome of one seed. */
 export interface AggregationOutcome extends RunOutcome {

@@ -93,7 +93,7 @@ describe('code blocks in the documentation', () => {
 describe('commands in the documentation', () => {
   it('name only scripts, checks, benchmarks, studies and experiments that exist', () => {
     expect(pages.flatMap(({ page, text }) => unknownNames(text).map((command) => `${page}: ${command}`))).toEqual([])
-    expect(unknownNames('`npm run bench -- nothing` and `npm run verify -- swarm`')).toEqual([
+    expect(unknownNames('`npm run bench -- nothing` and `npm run verify -- whole-node`')).toEqual([
       'npm run bench -- nothing',
     ])
   })

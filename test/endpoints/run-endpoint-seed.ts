@@ -3,8 +3,8 @@ import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
 import { EndpointCluster } from '../../packages/lab/src/experiments/endpoint-gossip/endpoint-cluster.ts'
 import { applySchedule } from '../../packages/hearsay/src/sim/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
-import { endFaults } from '../swarm/heal.ts'
-import { planOf, SETTLE_MS } from '../swarm/plan.ts'
+import { endFaults } from '../support/heal.ts'
+import { planOf, SETTLE_MS } from '../support/fault-plan.ts'
 
 /** The outcome of one seed. */
 export interface EndpointOutcome extends RunOutcome {

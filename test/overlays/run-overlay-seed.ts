@@ -15,8 +15,8 @@ import type { PublicationEvent } from '../../packages/lab/src/protocols/repair/e
 import { REPAIR_PROTOCOL } from '../../packages/lab/src/protocols/repair/protocol.ts'
 import { BroadcastRepair } from '../../packages/lab/src/protocols/repair/repair.ts'
 import type { RunOutcome } from '../support/seed.ts'
-import { heal } from '../swarm/heal.ts'
-import { planOf, SETTLE_MS } from '../swarm/plan.ts'
+import { heal } from '../support/heal.ts'
+import { planOf, SETTLE_MS } from '../support/fault-plan.ts'
 
 /** The outcome of one seed. */
 export interface OverlayOutcome extends RunOutcome {

@@ -16,8 +16,8 @@ import { oneSidedLinks } from '../../packages/lab/src/experiments/overlay/graph.
 import { LayerCluster } from '../../packages/lab/src/layers/layer-cluster.ts'
 import { type MembershipLayers, mountMembership } from '../../packages/lab/src/layers/membership.ts'
 import type { RunOutcome } from '../support/seed.ts'
-import { heal } from '../swarm/heal.ts'
-import { planOf, SETTLE_MS } from '../swarm/plan.ts'
+import { heal } from '../support/heal.ts'
+import { planOf, SETTLE_MS } from '../support/fault-plan.ts'
 
 /** The outcome of one seed. */
 export interface PubSubOutcome extends RunOutcome {

@@ -25,8 +25,8 @@ import { LayerCluster } from '../../packages/lab/src/layers/layer-cluster.ts'
 import { type MembershipLayers, mountMembership } from '../../packages/lab/src/layers/membership.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { sha256 } from '../support/sha256.ts'
-import { heal } from '../swarm/heal.ts'
-import { planOf, SETTLE_MS } from '../swarm/plan.ts'
+import { heal } from '../support/heal.ts'
+import { planOf, SETTLE_MS } from '../support/fault-plan.ts'
 import { BATCH_RESPONSES, FaultyRelayEnv, ITEM_RESPONSES, type RelayBehavior } from './faulty-relay-env.ts'
 
 /** Totals over all nodes of a run. */

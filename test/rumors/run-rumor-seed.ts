@@ -1,7 +1,7 @@
 import { applySchedule } from '../../packages/hearsay/src/sim/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
-import { heal } from '../swarm/heal.ts'
-import { planOf, SETTLE_MS } from '../swarm/plan.ts'
+import { heal } from '../support/heal.ts'
+import { planOf, SETTLE_MS } from '../support/fault-plan.ts'
 import { RumorSwarm } from './rumor-swarm.ts'
 import { type Variant, VARIANTS } from './variants.ts'
 

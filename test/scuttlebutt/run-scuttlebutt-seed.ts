@@ -11,8 +11,8 @@ import type { ScuttlebuttOptions } from '../../packages/lab/src/protocols/scuttl
 import { SCUTTLEBUTT_PROTOCOL } from '../../packages/lab/src/protocols/scuttlebutt/protocol.ts'
 import { Scuttlebutt } from '../../packages/lab/src/protocols/scuttlebutt/scuttlebutt.ts'
 import type { RunOutcome } from '../support/seed.ts'
-import { endFaults } from '../swarm/heal.ts'
-import { type Plan, planOf, SETTLE_MS } from '../swarm/plan.ts'
+import { endFaults } from '../support/heal.ts'
+import { type Plan, planOf, SETTLE_MS } from '../support/fault-plan.ts'
 
 /** The outcome of one seed. */
 export interface ScuttlebuttOutcome extends RunOutcome {

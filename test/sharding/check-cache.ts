@@ -1,5 +1,6 @@
 import { entriesOf } from '../support/history-file.ts'
 import {
+  concerns,
   type Disturbance,
   disturbancesIn,
   type Entry,
@@ -14,6 +15,7 @@ const MAX_STALE_MS = 10_000
 const FAILED_TIMEOUT_MS = 300_000
 /** How long an invalidation may take in a healthy cluster. */
 const PROMPT_MS = 1000
+const SLOW = ['absence', 'pause', 'crash', 'heavy loss', 'delay', 'reset'] as const
 
 type Read = Entry & { readonly type: 'read' }
 type Invalidation = Entry & { readonly type: 'invalidated' }
@@ -28,7 +30,8 @@ function staleFills(history: ShardingHistory): Iterable<string> {
   return staleReads(history, (read, { client, calledAt }) => {
     if (client === read.client) return true
     const isLate = read.calledAt - calledAt > PROMPT_MS + history.slackMs
-    return isLate && disturbancesIn(history, calledAt, read.calledAt).length === 0
+    const isBetween = (each: Disturbance): boolean => concerns(each, client) || concerns(each, read.client)
+    return isLate && !disturbancesIn(history, SLOW, calledAt, read.calledAt).some(isBetween)
   })
 }
 
@@ -37,9 +40,14 @@ function overdueReads(history: ShardingHistory): Iterable<string> {
   const joins = timesOf(history, 'joined')
   return staleReads(history, (read, { client, calledAt }) => {
     const since = Math.max(calledAt, joins.get(client) ?? Number.POSITIVE_INFINITY)
-    const isTooLong = ({ kind, from, to }: Disturbance): boolean =>
-      kind === 'absence' && Math.min(to, read.calledAt) - from > FAILED_TIMEOUT_MS
-    return read.calledAt - since > MAX_STALE_MS && !disturbancesIn(history, calledAt, read.calledAt).some(isTooLong)
+    if (read.calledAt - since <= MAX_STALE_MS) return false
+    const isTooLong = (each: Disturbance): boolean =>
+      concerns(each, client, read.client) && Math.min(each.to, read.calledAt) - each.from > FAILED_TIMEOUT_MS
+    const isOutside = (each: Disturbance): boolean => concerns(each, client) || concerns(each, read.client)
+    return (
+      !disturbancesIn(history, ['absence'], calledAt, read.calledAt).some(isTooLong) &&
+      !disturbancesIn(history, ['separate cluster'], read.calledAt - MAX_STALE_MS, read.calledAt).some(isOutside)
+    )
   })
 }
 

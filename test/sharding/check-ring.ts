@@ -1,9 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import { entriesOf } from '../support/history-file.ts'
 import {
+  concerns,
+  type Disturbance,
   disturbancesIn,
   type Entry,
-  hadAbsence,
+  mayOverlap,
   REQUEST_TIMEOUT_MS,
   type ShardingChecker,
   type ShardingHistory,
@@ -12,6 +14,7 @@ import {
 } from './history.ts'
 
 type Serving = Entry & { readonly type: 'serving' }
+type Request = Entry & { readonly type: 'requesting' }
 
 /** The documented errors of `ring.request()` that this workload can cause, and whether the handler may have run. */
 const MAY_HAVE_RUN: Readonly<Record<string, boolean>> = {
@@ -21,6 +24,7 @@ const MAY_HAVE_RUN: Readonly<Record<string, boolean>> = {
   ERR_MEMBER_LOST: true,
   ERR_TIMEOUT: true,
   ERR_CLOSED: true,
+  ERR_ABORTED: true,
 }
 
 /** The checkers of the ring. */
@@ -38,8 +42,27 @@ function outcomesOf({ entries }: ShardingHistory): Map<number, Entry> {
   return new Map([...entriesOf(entries, 'answered'), ...entriesOf(entries, 'rejected')].map((each) => [each.id, each]))
 }
 
-function isAffected(history: ShardingHistory, key: number, start: number, end: number): boolean {
-  return disturbancesIn(history, start, end).some(({ keys }) => keys?.has(key) ?? true)
+/** Returns the clients that served a key or had its state in a time span, or that served it last before. */
+function holdersOf({ entries }: ShardingHistory, key: number, start: number, end: number): Set<number> {
+  const holders = new Set<number>()
+  let latest: number | undefined
+  for (const entry of entries) {
+    if (entry.at > end) break
+    if (!('key' in entry) || entry.key !== key) continue
+    if (entry.type === 'serving' || entry.type === 'received') holders.add(entry.client)
+    if (entry.type === 'serving' && entry.at < start) latest = entry.client
+    if (entry.type === 'removed' && entry.at < start) holders.delete(entry.client)
+  }
+  for (const { type, client, at } of entries) if ((type === 'killed' || type === 'left') && at < start) holders.delete(client)
+  return latest === undefined ? holders : holders.add(latest)
+}
+
+function isAbout({ keys }: Disturbance, key: number): boolean {
+  return keys?.has(key) ?? true
+}
+
+function isAmong({ clients = [] }: Disturbance, some: ReadonlySet<number>): boolean {
+  return clients.every((client) => some.has(client))
 }
 
 /** The time in which the caller was paused does not count. */
@@ -81,16 +104,38 @@ function* wrongRuns(history: ShardingHistory): Iterable<string> {
 function* needlessErrors(history: ShardingHistory): Iterable<string> {
   const outcomes = outcomesOf(history)
   const leaves = timesOf(history, 'leaving')
-  for (const request of entriesOf(history.entries, 'requesting')) {
+  const requests = entriesOf(history.entries, 'requesting')
+  for (const request of requests) {
     const outcome = outcomes.get(request.id)
     if (outcome?.type !== 'rejected') continue
     const { code, at, client } = outcome
+    // A handler passes its signal on, and the request of that handler is judged itself.
+    if (code === 'ERR_ABORTED' && request.parent !== undefined) continue
+    const isHeldUp = (each: Request): boolean => hadFault(history, each, outcome)
     const isExplained =
       code === 'ERR_CLOSED'
         ? (leaves.get(client) ?? Number.POSITIVE_INFINITY) <= at
-        : code in MAY_HAVE_RUN && isAffected(history, request.key, request.at, at)
+        : code in MAY_HAVE_RUN && (isHeldUp(request) || requests.filter(({ parent }) => parent === request.id).some(isHeldUp))
     if (!isExplained) yield `request ${request.id} for key ${request.key} failed with ${code} on ${where(outcome)}`
   }
+}
+
+/**
+ * Returns whether a fault came between the caller and the owner of a key. A key that moves also waits for the other
+ * members, each of which must confirm that it no longer has the key.
+ */
+function hadFault(history: ShardingHistory, request: Request, rejection: Entry & { type: 'rejected' }): boolean {
+  const { key, client, at } = request
+  const names = [request.owner, rejection.owner]
+  const holders = holdersOf(history, key, at, rejection.at)
+  const owners = entriesOf(history.entries, 'started').filter(({ name }) => names.includes(name))
+  const isMoving = holders.size !== 1 || names[0] !== names[1] || !owners.some((owner) => holders.has(owner.client))
+  const parties = new Set([client, ...holders, ...owners.map((owner) => owner.client)])
+  const kinds = ['absence', 'pause', 'crash', 'heavy loss', 'minority', ...(rejection.code === 'ERR_MEMBER_LOST' ? (['reset'] as const) : [])] as const
+  return disturbancesIn(history, kinds, at, rejection.at).some(
+    (each) =>
+      isAbout(each, key) && (isAmong(each, parties) || (isMoving && [...parties].some((party) => concerns(each, party)))),
+  )
 }
 
 function* overlappingHandlers(history: ShardingHistory): Iterable<string> {
@@ -99,9 +144,11 @@ function* overlappingHandlers(history: ShardingHistory): Iterable<string> {
     if (entry.type === 'killed' || entry.type === 'left') running = running.filter((run) => run.client !== entry.client)
     if (entry.type === 'served') running = running.filter((run) => run.client !== entry.client || run.id !== entry.id)
     if (entry.type !== 'serving') continue
-    const other = running.find(({ key, client }) => key === entry.key && client !== entry.client)
-    if (other !== undefined && !hadAbsence(history, other.at, entry.at))
-      yield `key ${entry.key} was served by ${where(entry)}, while the handler of ${where(other)} was running`
+    for (const other of running.filter(({ key, client }) => key === entry.key && client !== entry.client)) {
+      const end = entriesOf(history.entries, 'served').find(({ id, client, at }) => id === other.id && client === other.client && at >= entry.at)
+      if (!mayOverlap(history, other, entry, end?.isAborted === true ? end.at : undefined, 0))
+        yield `key ${entry.key} was served by ${where(entry)}, while the handler of ${where(other)} was running`
+    }
     running.push(entry)
   }
 }
@@ -114,7 +161,7 @@ function* wrongCounts(history: ShardingHistory): Iterable<string> {
     const previous = latest.get(run.key)
     const step = run.count - (previous?.count ?? 0)
     const isExact = step === 1 || (step === 0 && counted.has(run.id))
-    if (!isExact && !isAffected(history, run.key, previous?.at ?? run.at, run.at)) {
+    if (!isExact && !mayHaveDiverged(history, run.key, previous?.at ?? run.at, run.at)) {
       const before = previous === undefined ? 'nothing' : `${previous.count} on ${where(previous)}`
       yield `key ${run.key} counted ${run.count} on ${where(run)}, after ${before}`
     }
@@ -123,9 +170,30 @@ function* wrongCounts(history: ShardingHistory): Iterable<string> {
   }
   for (const leave of entriesOf(history.entries, 'left')) {
     const calledAt = history.entries.find(({ type, client }) => type === 'leaving' && client === leave.client)?.at
-    if (!leave.isConfirmed && disturbancesIn(history, calledAt ?? leave.at, leave.at).length === 0)
+    const faults = disturbancesIn(history, ['absence', 'pause', 'crash', 'heavy loss', 'minority'], calledAt ?? leave.at, leave.at)
+    if (!leave.isConfirmed && !faults.some((each) => concerns(each, leave.client)) && hadSuccessor(history, leave))
       yield `${where(leave)} left without handing its keys over`
   }
+}
+
+/** Returns whether another client had joined before a leave began, and was not leaving when it ended. */
+function hadSuccessor(history: ShardingHistory, { client, at }: Entry): boolean {
+  const [leaves, kills] = [timesOf(history, 'leaving'), timesOf(history, 'killed')]
+  return [...timesOf(history, 'joined')].some(
+    ([other, joinedAt]) => joinedAt < (leaves.get(client) ?? at) && Math.min(leaves.get(other) ?? at + 1, kills.get(other) ?? at + 1) > at,
+  )
+}
+
+/** Returns whether a client that had a key was lost, or could not reach another that had it. */
+function mayHaveDiverged(history: ShardingHistory, key: number, start: number, end: number): boolean {
+  const holders = holdersOf(history, key, start, end)
+  const isLost = (entry: Entry): boolean =>
+    (entry.type === 'killed' || (entry.type === 'left' && !entry.isConfirmed)) &&
+    holders.has(entry.client) && entry.at >= start && entry.at <= end
+  return (
+    history.entries.some(isLost) ||
+    disturbancesIn(history, ['absence', 'pause', 'minority'], start, end).some((each) => isAmong(each, holders))
+  )
 }
 
 function* disagreements({ snapshots }: ShardingHistory): Iterable<string> {

@@ -14,6 +14,7 @@ export interface ShardingPlan {
   readonly folder: string
   readonly keys: number
   readonly requestsPerStep: number
+  readonly requireQuorum?: boolean
 }
 
 const STEP_MS = 50
@@ -34,14 +35,14 @@ export class ShardingClient {
   #isStopped = false
 
   constructor(node: ShardingNode, plan: ShardingPlan) {
-    const { client, folder, keys } = plan
+    const { client, folder, keys, requireQuorum = false } = plan
     const writeEntry = entryWriter<Observation>(pathOf(folder, client, 'entries'))
     const writeTask = entryWriter<Observation>(pathOf(folder, client, 'tasks'))
     const writeSnapshot = entryWriter<Snapshot>(pathOf(folder, client, 'snapshots'))
     const record = (observation: Observation): void =>
       (observation.type.startsWith('task') ? writeTask : writeEntry)(client, observation)
     this.#plan = plan
-    this.workload = new ShardingWorkload(node, { client, keys, now: monotonicNow, sleep, record })
+    this.workload = new ShardingWorkload(node, { client, keys, requireQuorum, now: monotonicNow, sleep, record })
     this.snapshot = () => writeSnapshot(client, this.workload.snapshot())
   }
 

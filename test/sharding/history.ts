@@ -3,6 +3,9 @@ import type { Stamped } from '../support/history-file.ts'
 /** The timeout of every request. It exceeds the default handoff timeout. */
 export const REQUEST_TIMEOUT_MS = 15_000
 
+/** How long the task goes on after its signal, so that a successor that does not wait overlaps with it. */
+export const CLEANUP_MS = 200
+
 /** What one client knows about the ring and the singleton. Keys are numbered from 0. */
 export interface Snapshot {
   /** The name of the client's node. */
@@ -19,12 +22,22 @@ export interface Snapshot {
 
 /** An operation or observation of a client, or a fault that affected it. */
 export type Observation =
-  | { readonly type: 'requesting'; readonly id: number; readonly key: number; readonly isIdempotent: boolean }
+  | { readonly type: 'started'; readonly name: string }
+  /** `owner` is the key's owner as the caller sees it, and `parent` is the request whose handler makes this one. */
+  | {
+      readonly type: 'requesting'
+      readonly id: number
+      readonly key: number
+      readonly isIdempotent: boolean
+      readonly owner: string | undefined
+      readonly parent: number | undefined
+    }
   | { readonly type: 'answered'; readonly id: number; readonly count: number }
-  | { readonly type: 'rejected'; readonly id: number; readonly code: string }
+  | { readonly type: 'rejected'; readonly id: number; readonly code: string; readonly owner: string | undefined }
   /** The handler has started, and has incremented the key's counter to `count`. */
   | { readonly type: 'serving'; readonly id: number; readonly key: number; readonly count: number }
-  | { readonly type: 'served'; readonly id: number }
+  /** The handler has returned, with or without an aborted signal. */
+  | { readonly type: 'served'; readonly id: number; readonly isAborted: boolean }
   /** The ring has installed or deleted the state of a key. */
   | { readonly type: 'received' | 'removed'; readonly key: number }
   /** The singleton's task has started, its signal has fired, or it has returned. */
@@ -46,16 +59,28 @@ export interface WorkloadHost {
   readonly keys: number
   /** Whether the ring moves keys by load. */
   readonly isBalanced?: boolean
+  readonly requireQuorum?: boolean
+  /** Whether some handlers make requests, and some loaders read the cache. */
+  readonly isNested?: boolean
   readonly coalesce?: 'local' | 'cluster'
   readonly now: () => number
   readonly sleep: (ms: number) => Promise<void>
   readonly record: (observation: Observation) => void
 }
 
-/** A time in which some guarantees do not apply: from the start of a fault until the cluster has recovered. */
+/** A time in which some guarantees do not apply to some clients: from the start of a fault until they have recovered. */
 export interface Disturbance {
-  /** In an `'absence'`, a running client may have been taken for failed. In a `'crash'`, clients only ended. */
-  readonly kind: 'crash' | 'absence'
+  /**
+   * - `'absence'`: the clients could not reach each other, also not through another member.
+   * - `'pause'` and `'crash'`: that happened to the first client, and the others may have noticed.
+   * - `'heavy loss'` and `'delay'`: their messages were slow, or very slow.
+   * - `'reset'`: their connections were reset.
+   * - `'minority'`: the client could reach no more than half of the members.
+   * - `'separate cluster'`: the client had met no member of the cluster.
+   */
+  readonly kind: 'absence' | 'pause' | 'crash' | 'heavy loss' | 'delay' | 'reset' | 'minority' | 'separate cluster'
+  /** Default: any. */
+  readonly clients?: readonly number[]
   readonly from: number
   readonly to: number
   /** The only keys that may be affected. Default: all. */
@@ -71,6 +96,8 @@ export interface ShardingHistory {
   readonly snapshots: readonly Snapshot[]
   /** How much later than documented something may happen, because of scheduling. */
   readonly slackMs: number
+  /** Whether the ring and the singleton have `requireQuorum`. */
+  readonly isExclusive?: boolean
 }
 
 /** Judges one documented guarantee. */
@@ -81,14 +108,46 @@ export interface ShardingChecker {
   readonly violations: (history: ShardingHistory) => Iterable<string>
 }
 
-/** Returns the disturbances that overlap a time span. */
-export function disturbancesIn({ disturbances }: ShardingHistory, start: number, end: number): Disturbance[] {
-  return disturbances.filter(({ from, to }) => from <= end && to >= start)
+/** Returns the disturbances of some kinds that overlap a time span. */
+export function disturbancesIn(
+  { disturbances }: ShardingHistory,
+  kinds: readonly Disturbance['kind'][],
+  start: number,
+  end: number,
+): Disturbance[] {
+  return disturbances.filter(({ kind, from, to }) => from <= end && to >= start && kinds.includes(kind))
 }
 
-/** Returns whether a running client may have been taken for failed in a time span. */
-export function hadAbsence(history: ShardingHistory, start: number, end: number): boolean {
-  return disturbancesIn(history, start, end).some(({ kind }) => kind === 'absence')
+/** Returns whether a disturbance concerns all of some clients. */
+export function concerns({ clients }: Disturbance, ...some: readonly number[]): boolean {
+  return some.every((client) => clients?.includes(client) ?? true)
+}
+
+/**
+ * Returns whether one client may start what another is still running. With `requireQuorum`, the other must have been
+ * paused, and its signal must be aborted as soon as it resumes.
+ *
+ * @param abortedAt - When the earlier run first saw its signal aborted.
+ * @param windDownMs - How long the earlier run may go on after it has resumed.
+ */
+export function mayOverlap(
+  history: ShardingHistory,
+  earlier: Entry,
+  later: Entry,
+  abortedAt: number | undefined,
+  windDownMs: number,
+): boolean {
+  const { entries, isExclusive = false, slackMs } = history
+  if (!isExclusive) {
+    const outages = disturbancesIn(history, ['absence', 'pause'], later.at, later.at)
+    return outages.some((outage) => concerns(outage, earlier.client, later.client))
+  }
+  const own = entries.filter(({ client }) => client === earlier.client)
+  const pause = own.findLast(({ type, at }) => type === 'paused' && at >= earlier.at && at <= later.at)
+  if (pause === undefined) return false
+  const resume = own.find(({ type, at }) => type === 'resumed' && at >= pause.at)
+  if (resume === undefined) return true
+  return later.at <= resume.at + windDownMs + slackMs && abortedAt !== undefined && abortedAt <= resume.at + slackMs
 }
 
 /** Returns the time of each client's last entry of a type. */

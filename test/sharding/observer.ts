@@ -48,7 +48,7 @@ export class ShardingObserver {
   }
 
   /** Runs `faults`, waits until the cluster has recovered, and records that time as a disturbance. */
-  async disturb(what: Pick<Disturbance, 'kind' | 'keys'>, faults: () => Promise<void>): Promise<void> {
+  async disturb(what: Pick<Disturbance, 'kind' | 'keys' | 'clients'>, faults: () => Promise<void>): Promise<void> {
     const from = monotonicNow()
     await faults()
     await this.untilAgreed()
@@ -72,11 +72,11 @@ export class ShardingObserver {
   }
 
   /** Applies all checkers, once the clients have stopped their requests. Returns the history unless it has violations. */
-  async judge(size: CheckSize, report: Report): Promise<ShardingHistory | undefined> {
+  async judge(size: CheckSize, report: Report, isExclusive = false): Promise<ShardingHistory | undefined> {
     const snapshots = await this.untilAgreed()
     const paths = [-1, ...this.#snapshotReaders.keys()].map((client) => pathOf(this.#cluster.folder, client, 'entries'))
     const entries = inOrder([...this.tasks(), ...paths.flatMap((path) => entryReader<Entry>(path)())])
-    const history = { entries, disturbances: this.#disturbances, snapshots, slackMs: SLACK_MS[size] }
+    const history = { entries, disturbances: this.#disturbances, snapshots, slackMs: SLACK_MS[size], isExclusive }
     const errors: Record<string, number> = {}
     for (const entry of entries) if (entry.type === 'rejected') errors[entry.code] = (errors[entry.code] ?? 0) + 1
     const count = (type: Entry['type']): number => entries.filter((entry) => entry.type === type).length

@@ -2,7 +2,7 @@ import { randomInt } from '../../packages/hearsay/src/base/rng.ts'
 import type { HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { cache, type Ring, ring, singleton } from '../../packages/hearsay/src/plugins/index.ts'
 import { CacheWorkload } from './cache-workload.ts'
-import { REQUEST_TIMEOUT_MS, type Snapshot, type WorkloadHost } from './history.ts'
+import { CLEANUP_MS, REQUEST_TIMEOUT_MS, type Snapshot, type WorkloadHost } from './history.ts'
 
 type Plugins = [ReturnType<typeof ring>, ReturnType<typeof singleton>, ReturnType<typeof cache>]
 
@@ -20,12 +20,18 @@ type Counter = Set<number>
 interface Increment {
   readonly id: number
   readonly workMs: number
+  /** Another key that the handler increments before it returns. */
+  readonly nextKey?: number
+}
+
+/** The request whose handler makes another. */
+interface Parent {
+  readonly id: number
+  readonly signal: AbortSignal
 }
 
 const IDS_PER_CLIENT = 1_000_000
 const WORK_MS = [0, 0, 2, 20, 200]
-/** How long the task goes on after its signal, so that a successor that does not wait overlaps with it. */
-const CLEANUP_MS = 200
 
 /** The ring's `state`. The handler's own writes are not recorded. */
 class Counters extends Map<string, Counter> {
@@ -67,30 +73,48 @@ export class ShardingWorkload {
   constructor(node: ShardingNode, host: WorkloadHost) {
     this.#node = node
     this.#host = host
+    const { requireQuorum = false } = host
+    host.record({ type: 'started', name: node.name })
     this.#counters = new Counters(host.record)
     this.ring = node.ring<Increment, number, Counter>(RING, {
       state: this.#counters,
       merge: (local, received) => new Set([...local, ...received]),
-      handle: (key, increment) => this.#handle(key, increment),
+      handle: (key, increment, { signal }) => this.#handle(key, increment, signal),
+      requireQuorum,
       balance: host.isBalanced === true && { intervalMs: 1000, minLoad: 1 },
     })
     this.cache = new CacheWorkload(node.cache<number>('times', { coalesce: host.coalesce }), host)
     void node.ready.then(() => host.record({ type: 'joined' }))
-    this.#singleton = node.singleton('task', ({ signal }) => this.#runTask(signal))
+    this.#singleton = node.singleton('task', ({ signal }) => this.#runTask(signal), { requireQuorum })
   }
 
   /** Increments a random key. The promise resolves when the request has settled. */
-  async request(random: () => number): Promise<void> {
-    const { client, keys, record } = this.#host
-    const id = client * IDS_PER_CLIENT + this.#requests++
+  request(random: () => number): Promise<void> {
+    const { keys, isNested = false } = this.#host
     const [key, isIdempotent] = [randomInt(random, keys), randomInt(random, 4) === 0]
-    const increment = { id, workMs: WORK_MS[randomInt(random, WORK_MS.length)] as number }
-    record({ type: 'requesting', id, key, isIdempotent })
+    const workMs = WORK_MS[randomInt(random, WORK_MS.length)] as number
+    // Pairs of keys call each other.
+    return this.#send(key, { workMs, ...(isNested && randomInt(random, 6) === 0 && { nextKey: key ^ 1 }) }, isIdempotent)
+  }
+
+  async #send(key: number, work: Omit<Increment, 'id'>, isIdempotent: boolean, parent?: Parent): Promise<void> {
+    const { client, record } = this.#host
+    const id = client * IDS_PER_CLIENT + this.#requests++
+    record({ type: 'requesting', id, key, isIdempotent, owner: this.#ownerOf(key), parent: parent?.id })
     try {
-      const options = { idempotent: isIdempotent, timeoutMs: REQUEST_TIMEOUT_MS }
-      record({ type: 'answered', id, count: await this.ring.request(String(key), increment, options) })
+      const options = { idempotent: isIdempotent, timeoutMs: REQUEST_TIMEOUT_MS, ...(parent && { signal: parent.signal }) }
+      record({ type: 'answered', id, count: await this.ring.request(String(key), { ...work, id }, options) })
     } catch (error) {
-      record({ type: 'rejected', id, code: (error as { code?: string }).code ?? String(error) })
+      const code = (error as { code?: string }).code ?? String(error)
+      record({ type: 'rejected', id, code, owner: this.#ownerOf(key) })
+    }
+  }
+
+  #ownerOf(key: number): string | undefined {
+    try {
+      return this.ring.owner(String(key)).name
+    } catch {
+      return undefined
     }
   }
 
@@ -116,12 +140,13 @@ export class ShardingWorkload {
     }
   }
 
-  async #handle(key: string, { id, workMs }: Increment): Promise<number> {
+  async #handle(key: string, { id, workMs, nextKey }: Increment, signal: AbortSignal): Promise<number> {
     const { record, sleep } = this.#host
     const count = this.#counters.increment(key, id)
     record({ type: 'serving', id, key: Number(key), count })
     if (workMs > 0) await sleep(workMs)
-    record({ type: 'served', id })
+    if (nextKey !== undefined && !signal.aborted) await this.#send(nextKey, { workMs: 0 }, false, { id, signal })
+    record({ type: 'served', id, isAborted: signal.aborted })
     return count
   }
 

@@ -7,7 +7,7 @@ import { applySchedule, RANDOM_FAULTS, randomSchedule } from '../../packages/hea
 import type { FaultSchedule } from '../../packages/hearsay/src/sim/faults/fault.ts'
 import { decodeRecord } from '../../packages/hearsay/src/protocols/state/store/record.ts'
 import type { RunOutcome } from '../support/seed.ts'
-import { endFaults } from '../swarm/heal.ts'
+import { endFaults } from '../support/heal.ts'
 import { FlippingEnv } from './flipping-env.ts'
 import { PushDroppingEnv } from './push-dropping-env.ts'
 import { StoreCluster } from './store-cluster.ts'

@@ -11,8 +11,8 @@ import type { Escrow } from '../../packages/hearsay/src/protocols/state/crdt/esc
 import type { EscrowLedger } from '../../packages/hearsay/src/protocols/state/crdt/escrow-ledger.ts'
 import type { Crdt } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
-import { endFaults } from '../swarm/heal.ts'
-import { afterSettling, SETTLE_MS } from '../swarm/plan.ts'
+import { endFaults } from '../support/heal.ts'
+import { afterSettling, SETTLE_MS } from '../support/fault-plan.ts'
 import { valuesCluster } from './values-node.ts'
 
 /** The outcome of one sale. */

@@ -4,8 +4,8 @@ import { VALUES_TAGS } from '../../packages/hearsay/src/protocols/state/values/m
 import { applySchedule, type LayerFactory, type Simulation } from '../../packages/hearsay/src/sim/index.ts'
 import { BoundedCounter, LwwMap, OrSet, type CrdtReplica } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
-import { endFaults } from '../swarm/heal.ts'
-import { type Plan, planOf, SETTLE_MS } from '../swarm/plan.ts'
+import { endFaults } from '../support/heal.ts'
+import { type Plan, planOf, SETTLE_MS } from '../support/fault-plan.ts'
 import { valuesCluster } from './values-node.ts'
 
 /** The outcome of one seed. */

@@ -9,7 +9,7 @@ import { HyParView, Participants, Rendezvous } from '../../packages/hearsay/src/
 import { HybridClock, CrdtReplicator } from '../../packages/hearsay/src/protocols/state/index.ts'
 import { LayerCluster } from '../../packages/lab/src/layers/layer-cluster.ts'
 import { mountMembership, nodeName } from '../../packages/lab/src/layers/membership.ts'
-import type { Plan } from '../swarm/plan.ts'
+import type { Plan } from '../support/fault-plan.ts'
 
 /**
  * Creates a cluster of full nodes with a CRDT replicator, on a network that loses, duplicates and reorders messages.

@@ -2,8 +2,9 @@ import { randomInt } from '../../packages/hearsay/src/base/rng.ts'
 import type { HearsayNode, TopicMessage } from '../../packages/hearsay/src/index.ts'
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { CatalogApplication } from './catalog.ts'
-import { BROADCASTS, type History, type Process, type Published, type Subscription } from './history.ts'
-import { pick } from './plan.ts'
+import { BROADCASTS, type History, type MemberEvent, type Process, type Published, type SeenMember, type Subscription, type Track } from './history.ts'
+import { MailboxApplication } from './mailbox.ts'
+import { pick, uses } from './plan.ts'
 import { ShardingApplication } from './sharding/application.ts'
 import { StateApplication } from './state/application.ts'
 
@@ -25,33 +26,39 @@ const idOf = (payload: Uint8Array): number => Number(Buffer.from(payload).toStri
 export class Application {
   readonly node: HearsayNode
   readonly process: Process
-  /** The addresses in the node's `join` option. */
-  readonly seeds: readonly string[]
   readonly state: StateApplication
   readonly sharding: ShardingApplication
   readonly catalog: CatalogApplication
+  readonly mailbox: MailboxApplication
   isPaused = false
   readonly #net: VirtualNetwork
   readonly #history: History
   readonly #subscriptions = new Map<string, Subscription>()
   readonly #publishers = new Map<string, ReturnType<HearsayNode['topic']>>()
+  /** The latest incarnation of each live member, by name. */
+  readonly #incarnations = new Map<string, number>()
 
   constructor(
     net: VirtualNetwork,
     history: History,
     node: HearsayNode,
-    seeds: readonly string[],
+    seeds: readonly Process[],
     predecessor?: Process,
   ) {
     this.#net = net
     this.#history = history
     this.node = node
-    this.seeds = seeds
     const { name, instance, address } = node
     const process: Process = {
       name,
       instance,
       address,
+      machine: net.indexOf(node),
+      seeds,
+      warnings: [],
+      diskFaults: [],
+      drainedAt: net.now,
+      admittedAt: history.live.length === 0 && history.rounds.length === 0 ? net.now : undefined,
       startedAt: net.now,
       predecessor,
       memberEvents: [],
@@ -71,14 +78,18 @@ export class Application {
     }
     this.process = process
     history.processes.push(process)
-    this.state = new StateApplication(net, history, node, process, (call, action) => this.#call(call, action))
-    this.sharding = new ShardingApplication(net, history, node, process, (call, action) => this.#call(call, action))
+    history.timeline.start(process)
+    const track: Track = (call, action) => this.#call(call, action)
+    this.state = new StateApplication(net, history, node, process, track)
+    this.sharding = new ShardingApplication(net, history, node, process, track)
+    this.mailbox = new MailboxApplication(net, history, process, track)
     this.catalog = new CatalogApplication(net, node, process)
     this.catalog.run().catch((error: unknown) => this.#onError('watch', error))
-    for (const type of MEMBER_EVENTS)
-      node.on(type, (member) => process.memberEvents.push({ type, member, at: net.now }))
+    for (const type of MEMBER_EVENTS) node.on(type, (member) => this.#onMemberEvent({ type, member, at: net.now }))
     node.on('quarantine', (member) => history.blames.push(`${name} quarantined ${JSON.stringify(member)}`))
-    node.on('warning', ({ code, message }) => code === 'ERR_BAD_SIGNATURE' && history.blames.push(`${name} ${message}`))
+    node.on('warning', ({ code, message }) => {
+      if ((process.end?.how ?? 'leave') === 'leave') process.warnings.push({ code, message, at: net.now })
+    })
     node.on('event', ({ payload }) => process.userEvents.push({ id: idOf(payload), at: net.now }))
     node.on('query', (query) => {
       process.queries.push({ id: idOf(query.payload), at: net.now })
@@ -137,34 +148,44 @@ export class Application {
     })
   }
 
-  /** Does one random thing. */
+  /** Does one random thing with each group of features. */
   act(random: () => number): void {
+    const { plan } = this.#history
+    if (plan.workload === 'membership' && randomInt(random, 30) === 0) this.#changeTags()
+    if (uses(plan, 'messages')) this.#communicate(random)
+    if (uses(plan, 'all state')) this.state.act(random)
+    this.sharding.act(random)
+    if (uses(plan, 'mailbox') && randomInt(random, 3) === 0) this.mailbox.act(random)
+  }
+
+  #changeTags(): void {
+    this.#call('setTags', () => this.node.setTags({ version: String(++this.process.version) }))
+  }
+
+  #communicate(random: () => number): void {
     const roll = randomInt(random, 100)
     if (roll < 55) void this.publish(pick([...TOPICS, 'causal', BROADCASTS], random), pick([0, 0, 200, 3000], random))
     else if (roll < 65) this.#sendEvent(pick([0, 450], random))
     else if (roll < 70) this.#query(randomInt(random, 3) === 0 ? pick(this.node.members(), random).name : undefined)
-    else if (roll < 73) this.#call('setTags', () => this.node.setTags({ version: String(++this.process.version) }))
+    else if (roll < 73) this.#changeTags()
     else if (roll < 82) this.#call('register', () => this.catalog.act(random))
     else this.state.act(random)
   }
 
-  /** Joins a node by hand, as an operator would. */
-  join(address: string): void {
-    this.#call('join', () => this.node.join(address, { replay: true }))
-  }
-
   /** Leaves gracefully. The promise resolves when `leave()` has settled. */
   leave(): Promise<void> {
-    const { node, process, seeds } = this
+    const { node, process } = this
     process.end = { how: 'leave', at: this.#net.now }
-    const readyPeers = this.#history.live.filter(({ name, instance, address, isSynced }) => {
-      const member = node.member(name)
-      const isSeed = !process.isSynced && seeds.includes(address)
-      return isSynced && (isSeed || (member?.instance === instance && member.status === 'alive'))
+    this.#history.timeline.update()
+    const readyPeers = this.#history.live.filter((peer) => {
+      const member = node.member(peer.name)
+      const isSeed = !process.isSynced && process.seeds.includes(peer)
+      return peer.isSynced && (isSeed || (member?.instance === peer.instance && member.status === 'alive'))
     })
     return this.#track('leave', async () => {
       this.catalog.beforeLeave()
       const { unconfirmed } = await this.sharding.leave()
+      if (process.end?.how !== 'leave') return
       process.leave = { at: this.#net.now, unconfirmed, readyPeers }
       for (const { name } of unconfirmed) this.#history.ledger.excuseUnshared(name)
     })
@@ -173,12 +194,43 @@ export class Application {
   /** Records the node's current member list and replicas. */
   inspect(): void {
     const { isClosed } = this.node
+    this.poll()
     this.process.view = {
       isClosed,
+      at: this.#net.now,
+      findings: isClosed ? [] : this.node.findings(),
+      mail: isClosed ? undefined : this.mailbox.inspect(),
       members: this.node.members(),
       state: isClosed ? undefined : this.state.inspect(),
       sharding: isClosed ? undefined : this.sharding.inspect(),
     }
+  }
+
+  /** Looks at the state of the membership protocol, which changes without events. */
+  poll(): void {
+    const { node } = this
+    if (node.isClosed) return
+    const { queues, liveMembers } = node.stats()
+    if (queues.members === 0 || liveMembers === 1) this.process.drainedAt = this.#net.now
+    for (const member of node.members()) this.#onIncarnation(member)
+  }
+
+  #onIncarnation({ name, status, incarnation }: SeenMember): void {
+    const before = this.#incarnations.get(name) ?? 0
+    if (incarnation < before)
+      this.#history.regressions.push(`${this.node.name} lowered that of ${name} from ${before} to ${incarnation}`)
+    if (status === 'failed' || status === 'left') this.#incarnations.delete(name)
+    else this.#incarnations.set(name, incarnation)
+  }
+
+  #onMemberEvent(event: MemberEvent): void {
+    const { process } = this
+    process.memberEvents.push(event)
+    this.#onIncarnation(event.member)
+    this.#history.timeline.onMemberEvent(process, event)
+    const { instance } = event.member
+    if (this.#history.processes.some((other) => other.instance === instance && other.admittedAt !== undefined))
+      process.admittedAt ??= event.at
   }
 
   #publisher(name: string): ReturnType<HearsayNode['topic']> {

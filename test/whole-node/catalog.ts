@@ -3,14 +3,12 @@ import type { HearsayNode } from '../../packages/hearsay/src/index.ts'
 import type { Catalog, CatalogApi, HealthStatus, ServiceInstance } from '../../packages/hearsay/src/plugins/index.ts'
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { type Checker, type History, type Process, seconds } from './history.ts'
-import { type FaultKind, MINUTE, pick } from './plan.ts'
+import { MINUTE, pick } from './plan.ts'
 
 const NAMES = ['web', 'db']
 /** Every process registers this instance when it starts, and never changes it. */
 const STABLE = 'stable'
 const STATUSES: readonly HealthStatus[] = ['passing', 'warning', 'critical']
-/** The faults during which a node that keeps running is never declared failed. */
-const HARMLESS: readonly FaultKind[] = ['graceful leave', 'late joiner', 'cold connections', 'clock jump']
 
 /** The checkers of the catalog. */
 export const CATALOG_CHECKERS: readonly Checker[] = [
@@ -101,13 +99,13 @@ function* olderInstances({ processes }: History): Iterable<string> {
 
 /** Also covers a watch's first result, which must not be empty merely because the node has only just started. */
 function* missingInstances(history: History): Iterable<string> {
-  for (const { name, watched, end } of history.processes) {
+  for (const watcher of history.processes) {
+    const { name, watched, end } = watcher
     for (const { name: service, instances, at } of watched) {
-      const { faults, neededOperator } = history.roundAt(at)
-      if (service !== STABLE || at >= (end?.at ?? at + 1) || neededOperator) continue
-      if (!faults.every(({ kind }) => HARMLESS.includes(kind))) continue
+      if (service !== STABLE || at >= (end?.at ?? at + 1)) continue
       for (const owner of history.processes) {
         if ((owner.settledAt ?? at) >= at || (owner.end?.at ?? at + 1) <= at) continue
+        if (history.timeline.between(watcher, owner, at, at).length > 0) continue
         if (!instances.some(({ meta, status }) => meta['instance'] === owner.instance && status === 'passing'))
           yield `${name} did not list ${owner.name}/${STABLE} as passing at ${seconds(at)}`
       }

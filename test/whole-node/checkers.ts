@@ -8,37 +8,32 @@ import {
   type MemberEvent,
   type Process,
   type Published,
-  type Round,
   seconds,
   type Subscription,
 } from './history.ts'
-import { ABSENCES, type FaultKind, MINUTE, SECOND } from './plan.ts'
+import { MAILBOX_CHECKERS } from './mailbox.ts'
+import { MINUTE, SECOND } from './plan.ts'
 import { SHARDING_RUN_CHECKERS } from './sharding/checkers.ts'
 import { STATE_CHECKERS } from './state/checkers.ts'
+import { type Cause, OUTAGES, PROMPT_MS } from './timeline.ts'
+import { WARNING_CHECKERS } from './warnings.ts'
 
 /** The limits that the documentation states. They are not imported, so that a changed default is noticed. */
 const RETENTION_MS = 60 * SECOND
-const PROMPT_MS = 3 * SECOND
+const SNAPSHOT_RETRY_MS = 30 * SECOND
+/** How long TCP's backoff can outlast packet loss. */
+const RETRANSMISSION_MS = 13 * SECOND
 const EVENT_BUFFER = 512
 /** A generous reading of "one network delay", and of the "most recent" events that a snapshot can lack after a crash. */
 const MOMENT_MS = SECOND
-
-/** The faults during which every node stays reachable. */
-const HARMLESS: ReadonlySet<FaultKind> = new Set([
-  'graceful leave',
-  'late joiner',
-  'late subscriber',
-  'quiet publishers',
-  'slow subscriber',
-  'cold connections',
-  'clock jump',
-])
 
 /** All checkers. */
 export const CHECKERS: readonly Checker[] = [
   { name: 'member lists converge', withinMs: 2 * MINUTE, violations: divergentMembers },
   { name: 'one member event per change', violations: wrongMemberEvents },
-  { name: 'a graceful leave is no failure', violations: failedLeaves },
+  { name: 'only an unreachable member fails', violations: ({ timeline }) => timeline.falseVerdicts },
+  { name: 'incarnations never decrease', violations: ({ regressions }) => regressions },
+  { name: 'gossip queues drain', withinMs: 2 * MINUTE, violations: undrainedQueues },
   { name: 'user events arrive at most once', violations: (history) => repeats(history, 'userEvents') },
   { name: 'user events arrive after a heal', withinMs: 5 * MINUTE, violations: missingUserEvents },
   { name: 'queries run at most once', violations: wrongQueries },
@@ -48,11 +43,13 @@ export const CHECKERS: readonly Checker[] = [
   { name: 'a message or a gap', withinMs: 2 * MINUTE, violations: silentLosses },
   { name: 'gap counts are exact', violations: wrongGapCounts },
   { name: 'every gap has a cause', violations: needlessGaps },
-  { name: 'prompt delivery after an absence', violations: lateMessages },
+  { name: 'prompt delivery', violations: lateMessages },
   { name: 'no history for a late subscriber', violations: oldMessages },
   ...CATALOG_CHECKERS,
   ...STATE_CHECKERS,
   ...SHARDING_RUN_CHECKERS,
+  ...MAILBOX_CHECKERS,
+  ...WARNING_CHECKERS,
   { name: 'no honest member is blamed', violations: ({ blames }) => blames },
   { name: 'no errors', violations: errors },
   { name: 'every promise settles', withinMs: 2 * MINUTE, violations: pendingCalls },
@@ -119,28 +116,19 @@ function problemOf({ type, member }: MemberEvent, previous: MemberEvent | undefi
   return type === 'update' && change === 0 ? 'without a change' : undefined
 }
 
-function isHarmless({ faults }: Round): boolean {
-  return faults.every(({ kind }) => HARMLESS.has(kind))
-}
-
-function* failedLeaves(history: History): Iterable<string> {
-  for (const { name, instance, end } of history.processes) {
-    if (end?.how !== 'leave' || !isHarmless(history.roundAt(end.at))) continue
-    for (const observer of history.processes) {
-      const isFailure = ({ type, member, at }: MemberEvent): boolean =>
-        type === 'fail' && member.instance === instance && at >= end.at
-      if (observer.startedAt < end.at && observer.memberEvents.some(isFailure)) {
-        yield `${observer.name} emitted fail for ${name}, which left at ${seconds(end.at)}`
-      }
-    }
-  }
+/** On a lossy network, the queues are rarely all empty at once, but each must be empty from time to time. */
+function* undrainedQueues({ live, rounds }: History): Iterable<string> {
+  const healedAt = rounds.at(-1)?.healedAt ?? 0
+  for (const { name, drainedAt } of live)
+    if (drainedAt < healedAt) yield `the queue of ${name} has not been empty since ${seconds(drainedAt)}`
 }
 
 // User events and queries
 
-/** Returns the arrivals that a process's snapshot is sure to reflect. A power cut loses whatever was not synced. */
+/** Returns the arrivals that a process's snapshot is sure to reflect. A power cut loses whatever was not synced, and a bad disk what it refused. */
 function remembered({ predecessor }: Process, kind: 'userEvents' | 'queries'): Arrival[] {
   if (predecessor?.end === undefined || predecessor.end.how === 'power cut') return []
+  if (predecessor.diskFaults.some(({ to }) => to + SNAPSHOT_RETRY_MS >= (predecessor.end?.at ?? 0))) return []
   const { how, at: endedAt } = predecessor.end
   const own = predecessor[kind].filter(({ at }) => how === 'leave' || at < endedAt - MOMENT_MS)
   return [...remembered(predecessor, kind), ...own]
@@ -310,40 +298,61 @@ function* needlessGaps(history: History): Iterable<string> {
   }
 }
 
-/** Only an overflow, a publisher's unclean end, or an absence that outlasts the retention can cause a gap. */
-function hasCause(history: History, { topic, overflow }: Subscription, gap: Gap & { at: number }): boolean {
+/** Only an overflow, a publisher's unclean end, or an outage between the two that outlasts the retention can cause a gap. */
+function hasCause(history: History, { process, topic, overflow }: Subscription, gap: Gap & { at: number }): boolean {
   if (gap.reason === 'slow') return overflow === 'drop'
   if (gap.reason !== 'lost' && gap.reason !== 'unconfirmed') return false
-  const hadLongFault = history.rounds.some((round) => {
-    const { startedAt, healedAt = gap.at } = round
-    const endedAt = Math.min(healedAt + PROMPT_MS, gap.at)
-    return !isHarmless(round) && endedAt - startedAt >= RETENTION_MS && gap.at - healedAt < 2 * RETENTION_MS
-  })
-  return history.published.some((message) => {
-    const { end } = message.process
-    if (message.topic !== topic || !covers(gap, message)) return false
-    if (end !== undefined && end.at <= gap.at && (end.how !== 'leave' || !isHarmless(history.roundAt(end.at))))
-      return true
-    return hadLongFault && gap.at - message.at >= RETENTION_MS - MOMENT_MS
+  const { timeline, published } = history
+  const messages = published.filter((message) => message.topic === topic && covers(gap, message))
+  return [...new Set(messages.map((message) => message.process))].some((publisher) => {
+    const { end, leave } = publisher
+    if (end !== undefined && end.at <= gap.at) {
+      if (end.how !== 'leave' || timeline.between(process, publisher, end.at, leave?.at ?? gap.at).length > 0) return true
+    }
+    const causes = timeline.between(process, publisher, 0, gap.at)
+    return causes.some(({ from }) => {
+      const endedAt = endOfOutage(causes, from, ({ to }) => to)
+      return Math.min(endedAt, gap.at) - from >= RETENTION_MS - MOMENT_MS && gap.at <= endedAt + RETENTION_MS
+    })
   })
 }
 
-/** Applies to rounds in which nodes were only unreachable. Earlier messages must be delivered or covered by a gap. */
-function* lateMessages(history: History): Iterable<string> {
-  const { faults, startedAt, healedAt = 0, neededOperator } = history.rounds.at(-1) as Round
-  const isAbsence = (kind: FaultKind): boolean => ABSENCES.some((absence) => absence === kind)
-  if (neededOperator || !faults.every(({ kind }) => isAbsence(kind) || kind === 'quiet publishers')) return
-  for (const subscription of history.subscriptions) {
-    if (subscription.process.end !== undefined || subscription.overflow !== undefined) continue
+/** Returns the first time from `at` on that none of the causes covers. They must be in the order of their starts. */
+function endOfOutage(causes: readonly Cause[], at: number, endOf: (cause: Cause) => number): number {
+  return causes.reduce((end, cause) => (cause.from <= end ? Math.max(end, endOf(cause)) : end), at)
+}
+
+/**
+ * A message or its gap arrives promptly after it was published, after the end of an outage between its publisher and its
+ * subscriber, or after their traffic has found a relay. Nothing is promised for a slow or lossy link.
+ */
+function* lateMessages({ subscriptions, published, timeline, rounds, live }: History): Iterable<string> {
+  const since = rounds.at(-1)?.startedAt ?? 0
+  const now = live[0]?.view?.at ?? 0
+  for (const subscription of subscriptions) {
+    const { process, topic, order, overflow } = subscription
+    if (overflow !== undefined) continue
     const arrivals = new Map(deliveries(subscription).map(({ message, at }) => [message, at]))
     const reported = gaps(subscription)
-    for (const message of history.published.slice(subscription.firstId)) {
-      if (message.topic !== subscription.topic || message.at < startedAt) continue
-      const dueAt = Math.max(message.at, healedAt) + PROMPT_MS
-      const arrivedAt = arrivals.get(message) ?? Number.POSITIVE_INFINITY
-      if (arrivedAt <= dueAt) continue
-      if (message.at < healedAt && reported.some((gap) => gap.at <= dueAt && covers(gap, message))) continue
-      yield `${subscriber(subscription)} got ${label(message)} ${seconds(arrivedAt - healedAt)} after the heal`
+    for (const message of published.slice(subscription.firstId)) {
+      if (message.topic !== topic || message.at < since || message.resolvedAt === undefined) continue
+      const gapAt = reported.find((gap) => covers(gap, message))?.at ?? now
+      const arrivedAt = Math.min(arrivals.get(message) ?? now, gapAt, process.end?.at ?? now, message.process.end?.at ?? now)
+      if (arrivedAt <= message.at + PROMPT_MS) continue
+      // A causal message also waits for the messages of other publishers.
+      const kinds = [...OUTAGES, 'delay', 'broken link'] as const
+      const causes = (
+        order === 'causal'
+          ? timeline.around(process, message.at - RETENTION_MS, arrivedAt, kinds)
+          : timeline.between(process, message.process, message.at, arrivedAt, kinds)
+      ).sort((a, b) => a.from - b.from)
+      const endOf = ({ kind, from, healedAt, to }: Cause): number => {
+        if (kind === 'broken link') return from + 2 * PROMPT_MS
+        if (kind === 'crash') return to + RETENTION_MS
+        return kind === 'partition' || kind === 'pause' ? healedAt + PROMPT_MS : Math.max(to, healedAt + RETRANSMISSION_MS)
+      }
+      const dueAt = endOfOutage(causes, message.at + PROMPT_MS, endOf)
+      if (arrivedAt > dueAt) yield `${subscriber(subscription)} got ${label(message)} ${seconds(arrivedAt - dueAt)} late`
     }
   }
 }

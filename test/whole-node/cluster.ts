@@ -1,17 +1,20 @@
 import { randomInt, sampleItems } from '../../packages/hearsay/src/base/rng.ts'
 import type { HearsayNode } from '../../packages/hearsay/src/index.ts'
-import { catalog } from '../../packages/hearsay/src/plugins/index.ts'
 import {
-  type MemoryDisk,
+  MemoryDisk,
   type VirtualNetwork,
   virtualNetwork,
   type VirtualNodeOptions,
 } from '../../packages/hearsay/src/testing/index.ts'
-import { shardingPlugins } from '../sharding/workload.ts'
 import { Application, TOPICS } from './application.ts'
 import { History, type Process } from './history.ts'
-import { HORIZON_MS, MINUTE, pick, type Plan, randomStream } from './plan.ts'
+import { type LinkRule, Links } from './links.ts'
+import type { MailboxNode } from './mailbox.ts'
+import { HORIZON_MS, MINUTE, pick, type Plan, randomStream, uses } from './plan.ts'
+import { settingsOf } from './settings.ts'
 import { committed, type Holdings } from './state/ledger.ts'
+import { Timeline } from './timeline.ts'
+import { networkTunables, stallProcesses } from './tunables.ts'
 
 /** A deliberate fault in every node, to show that a checker notices it. */
 export interface Sabotage {
@@ -30,6 +33,7 @@ export interface PlantedBug extends Sabotage {
 export interface FaultContext {
   readonly cluster: Cluster
   readonly random: () => number
+  readonly durationMs: number
   /** Waits for the duration of the fault. */
   readonly wait: () => Promise<void>
   /** Stops the workload until the returned function is called, or the round ends. */
@@ -48,7 +52,8 @@ export interface Backup {
 
 /** How to start a node. By default, it joins some live nodes, and has the right time. */
 export interface StartOptions {
-  readonly join?: readonly string[]
+  /** With an empty list, the node is its own only seed. With `'snapshot'`, it has no `join` option. */
+  readonly seeds?: readonly Application[] | 'snapshot'
   readonly backup?: Backup
   readonly clockErrorMs?: number
 }
@@ -56,7 +61,7 @@ export interface StartOptions {
 /** The ways in which a process can end. */
 export const ENDINGS = ['crash', 'power cut', 'leave'] as const
 
-const KEY = new Uint8Array(16).fill(7)
+const SEED_FILE = '/seeds'
 const SEED_COUNT = 3
 /** The most writes that a node makes in the instant before it ends. */
 const MAX_LAST_WRITES = 6
@@ -66,20 +71,30 @@ const START_DATE = Date.UTC(2026, 0, 1)
 /** The nodes of a run, and what an operator can do to them. */
 export class Cluster {
   readonly net: VirtualNetwork
-  readonly history: History = new History()
+  readonly links: Links
+  readonly history: History
   readonly #plan: Plan
   readonly #sabotage: Sabotage
   readonly #applications: Application[] = []
   /** The applications that a fault is working on, which other faults leave alone. */
   readonly #reserved = new Set<Application>()
+  /** The applications that have no `join` option. */
+  readonly #seedless = new Set<Application>()
   readonly #lastWrites: () => number
   #names = 0
   /** The number of clocks that are wrong by more than the tombstone horizon. */
   #farClocks = 0
 
   constructor(plan: Plan, sabotage: Sabotage) {
-    const { seed, latencyMs, mtu, isStrict: strict = false } = plan
-    this.net = virtualNetwork({ seed, strict, latency: latencyMs, jitterMs: latencyMs / 2, ...(mtu && { mtu }) })
+    const { seed, latencyMs, mtu, isStrict: strict = false, tunables = {} } = plan
+    const network = { latency: latencyMs, jitterMs: latencyMs / 2, ...(mtu && { mtu }), ...networkTunables(tunables) }
+    this.net = virtualNetwork({ seed, strict, ...network })
+    this.links = new Links(this.net, () => this.#onChange())
+    const isIntact = (a: Process, b: Process): boolean => this.links.isIntact(a.machine, b.machine)
+    this.history = new History(plan, new Timeline(() => this.net.now, isIntact))
+    stallProcesses(this.net, tunables, seed)
+    // With extreme settings and overloaded nodes, a member may look too slow at any time.
+    if (plan.workload === 'membership') this.history.timeline.impair('heavy loss')
     this.history.ledger.isStrict = strict
     this.#plan = plan
     this.#sabotage = sabotage
@@ -117,22 +132,57 @@ export class Cluster {
 
   /** Starts a node with a new name on a new machine. */
   add(random: () => number, start: StartOptions = {}): Promise<Application> {
-    return this.#start(random, start, (options) => this.net.createNode({ ...options, name: this.#name() }))
+    return this.#start(this.#name(), random, start, (options) => this.net.createNode(options))
   }
 
   /** Starts an ended node again, with its snapshot. After a crash, it sometimes has only that snapshot to go by. */
   restart({ node, process }: Application, random: () => number, start: StartOptions = {}): Promise<Application> {
-    const hasSeeds = process.end?.how !== 'crash' || randomInt(random, 3) > 0
+    const mayLackSeeds = process.end?.how === 'crash' && this.live.some((other) => !this.#seedless.has(other))
+    const hasSeeds = !mayLackSeeds || this.live.some((other) => this.#seedless.has(other)) || randomInt(random, 3) > 0
     const at = process.end?.at ?? this.net.now
-    const backup = { disk: this.net.disk(node), holdings: committed(process, at), at }
-    const defaults = { backup, ...(!hasSeeds && { join: [] }) }
-    return this.#start(random, { ...defaults, ...start }, (options) => this.net.restart(node, options), process)
+    const backup = { disk: this.net.disk(node), holdings: committed(process, lastWritableAt(process, at)), at }
+    const defaults = { backup, ...(!hasSeeds && { seeds: 'snapshot' as const }) }
+    return this.#start(node.name, random, { ...defaults, ...start }, (options) => this.net.restart(node, options), process)
+  }
+
+  /** Returns a rule that drops the packets between some machines and the rest. Each new machine gets a random side. */
+  divide(side: readonly Application[], random: () => number, isOneWay = false): LinkRule {
+    const sides = new Map(this.live.map(({ process }) => [process.machine, false]))
+    for (const { process } of side) sides.set(process.machine, true)
+    const seed = random()
+    const isInside = (machine: number): boolean => {
+      if (!sides.has(machine)) sides.set(machine, randomInt(randomStream(seed, String(machine)), 2) === 0)
+      return sides.get(machine) as boolean
+    }
+    return (from, to) => isInside(from) !== isInside(to) && (!isOneWay || isInside(from))
+  }
+
+  setPaused(applications: readonly Application[], isPaused: boolean): void {
+    for (const application of applications) {
+      application.isPaused = isPaused
+      if (isPaused) this.net.pause(application.node)
+      else this.net.resume(application.node)
+    }
+    this.#recordPause(applications, isPaused)
+  }
+
+  /** Skips some time. To the running nodes, that is much like a pause. */
+  async fastForward(ms: number): Promise<void> {
+    const { running } = this
+    this.#recordPause(running, true)
+    await this.net.fastForward(ms)
+    this.#recordPause(running, false)
+  }
+
+  resetConnections({ node, process }: Application): void {
+    this.net.resetConnections(node)
+    this.history.timeline.impair('reset', process.machine)()
   }
 
   /** Copies the disk of a running node. */
   backUp({ node, process }: Application): Backup {
     const at = this.net.now
-    return { disk: this.net.disk(node).clone(), holdings: committed(process, at), at }
+    return { disk: this.net.disk(node).clone(), holdings: committed(process, lastWritableAt(process, at)), at }
   }
 
   /** Makes a node's clock wrong. The returned function corrects it, given the node that runs on the machine by then. */
@@ -144,7 +194,7 @@ export class Cluster {
     victim.state.clockErrorMs = errorMs
     ledger.hadSkew = true
     const skew = { from: this.net.now, to: Number.POSITIVE_INFINITY }
-    if (this.#plan.isStrict && Math.abs(errorMs) > MINUTE) skews.push(skew)
+    if (Math.abs(errorMs) > MINUTE) skews.push(skew)
     this.#farClocks += farClocks
     if (farClocks > 0) for (const process of this.history.live) process.mayQuarantine = true
     return (current) => {
@@ -163,8 +213,8 @@ export class Cluster {
 
   /** Replaces an ended node with one that has an empty disk. */
   replace({ node }: Application, keep: 'name' | 'address' | 'nothing', random: () => number): Promise<Application> {
-    const identity = { name: keep === 'name' ? node.name : this.#name(), keepAddress: keep === 'address' }
-    return this.#start(random, {}, (options) => this.net.replace(node, { ...options, ...identity }))
+    const name = keep === 'name' ? node.name : this.#name()
+    return this.#start(name, random, {}, (options) => this.net.replace(node, { ...options, keepAddress: keep === 'address' }))
   }
 
   /** Ends a node. The promise resolves when its process has exited. */
@@ -177,63 +227,117 @@ export class Cluster {
       application.sharding.act(random)
     }
     ledger.end(application.process)
-    if (how === 'leave') return application.leave()
-    application.sharding.record({ type: 'killed' })
-    application.process.end = { how, at: this.net.now }
-    if (how === 'crash') this.net.crash(application.node)
-    else this.net.cutPower(application.node)
-    ledger.excuseUnshared()
+    if (how !== 'leave') return this.kill(application, how)
+    const leaving = application.leave()
+    this.#onEnd()
+    await leaving
+    this.history.timeline.exit(application.process)
+    this.#onChange()
+  }
+
+  /** Ends a node at once, also if it is leaving. */
+  kill({ node, process, sharding }: Application, how: 'crash' | 'power cut'): void {
+    sharding.record({ type: 'killed' })
+    process.end = { how, at: process.end?.at ?? this.net.now }
+    if (how === 'crash') this.net.crash(node)
+    else this.net.cutPower(node)
+    this.history.ledger.excuseUnshared()
+    this.history.timeline.exit(process)
+    this.#onEnd()
+    this.#onChange()
   }
 
   /**
-   * Joins groups of nodes that cannot find each other, because no node has a seed or a listed member in the other group.
-   * That happens if all of a node's seeds were replaced, and it has reaped the others or never met them.
+   * Updates the seed files, as an orchestrator updates DNS records, whatever the state of the cluster. It removes the
+   * processes that have ended. It adds those without seeds, and the oldest one if none would remain.
    */
-  joinSeparateGroups(): void {
-    const { running } = this
-    const reached = new Set(running.slice(0, 1))
-    for (const from of reached) for (const to of running) if (knows(from, to) || knows(to, from)) reached.add(to)
-    const unreached = running.find((application) => !reached.has(application))
-    if (unreached === undefined) return
-    unreached.join((running[0] as Application).node.address)
-    this.history.roundAt(this.net.now).neededOperator = true
+  updateSeeds(): void {
+    const { live } = this
+    const seedless = live.filter((each) => this.#seedless.has(each)).map(({ process }) => process)
+    for (const application of live) {
+      if (this.#seedless.has(application)) continue
+      const kept = application.process.seeds.filter((seed) => seed.end === undefined && !seedless.includes(seed))
+      const oldest = (live.find((each) => !this.#seedless.has(each)) as Application).process
+      application.process.seeds = [...(kept.length > 0 || oldest === application.process ? kept : [oldest]), ...seedless]
+      writeSeeds(this.net.disk(application.node), application.node.name, application.process.seeds)
+    }
+  }
+
+  /** Follows a finding that says to call `forgetMissing()`, as an operator would who knows that machines are gone. */
+  followAdvice(): void {
+    const { startedAt } = this.history.roundAt(this.net.now)
+    const isGone = ({ end, leave }: Process): boolean =>
+      end !== undefined && end.at >= startedAt && (leave?.unconfirmed.some(({ kind }) => kind === 'vote') ?? true)
+    if (this.#plan.hasQuorum !== true || !this.history.processes.some(isGone)) return
+    const advised = this.running.find(({ node }) => node.findings().some(({ advice }) => advice.includes('forgetMissing')))
+    advised?.node.partition?.forgetMissing()
+  }
+
+  #recordPause(applications: readonly Application[], isPaused: boolean): void {
+    for (const { sharding } of applications) sharding.setPaused(isPaused)
+    this.history.timeline.setPaused(applications.map(({ process }) => process), isPaused)
+    this.#onChange()
+  }
+
+  #onEnd(): void {
+    if (!this.history.live.some(({ isSynced }) => isSynced)) this.history.lostAllAt = this.net.now
+  }
+
+  /** Notes the processes that reach no more than half of the members. Those that started in this round may not vote yet. */
+  #onChange(): void {
+    const { timeline, processes, live, minorities, rounds } = this.history
+    timeline.update()
+    const round = rounds.at(-1)
+    if (this.#plan.hasQuorum !== true || round === undefined) return
+    const missing = processes.filter(
+      ({ end, leave }) =>
+        end !== undefined &&
+        end.at >= round.startedAt &&
+        (end.how !== 'leave' || leave?.unconfirmed.some(({ kind }) => kind === 'vote') === true),
+    )
+    for (const process of processes.filter(({ end, leave }) => (end?.how ?? 'leave') === 'leave' && leave === undefined)) {
+      const reached = live.filter((other) => timeline.isConnected(process, other))
+      const voters = reached.filter(({ settledAt }) => settledAt !== undefined)
+      const lost = missing.length + live.length - reached.length
+      if (lost > 0 && lost >= voters.length) minorities.push({ process, from: this.net.now })
+    }
   }
 
   async #start(
+    name: string,
     random: () => number,
-    { join = this.#seeds(random), backup, clockErrorMs = 0 }: StartOptions,
+    { seeds: given = sampleItems(this.live, pick([1, SEED_COUNT], random), random), backup, clockErrorMs = 0 }: StartOptions,
     create: (options: VirtualNodeOptions) => Promise<HearsayNode>,
     predecessor?: Process,
   ): Promise<Application> {
-    const { isEncrypted, workload, regions } = this.#plan
+    const plan = this.#plan
+    const seeds = given === 'snapshot' ? [] : given.map(({ process }) => process)
+    const disk = backup?.disk ?? new MemoryDisk(() => START_DATE + this.net.now)
+    writeSeeds(disk, name, seeds)
     const node = await create({
-      join,
+      name,
+      join: given === 'snapshot' ? [] : `file:${SEED_FILE}`,
       snapshot: 'snapshot',
       tags: { version: '0' },
       clockOffsetMs: START_DATE + clockErrorMs,
-      disk: backup?.disk,
-      ...(isEncrypted && { key: KEY }),
-      ...(regions > 1 && { region: `region-${randomInt(random, regions)}` }),
-      ...(workload === 'sharding' && { plugins: shardingPlugins() as never }),
-      ...(workload === 'messages' && { plugins: [catalog()] as never }),
+      disk,
+      ...settingsOf(plan, random),
       ...this.#sabotage.options,
     })
     this.#sabotage.tamper?.(node, this.net)
-    const application = new Application(this.net, this.history, node, join, predecessor)
+    const application = new Application(this.net, this.history, node, seeds, predecessor)
     const { process, state } = application
+    if (given === 'snapshot') this.#seedless.add(application)
     for (const [write, since] of backup?.holdings ?? []) process.holdings.set(write, since)
     process.mayQuarantine = this.#farClocks > 0 || this.net.now - (backup?.at ?? this.net.now) >= HORIZON_MS
     state.clockErrorMs = clockErrorMs
-    if (workload === 'sharding') application.sharding.open(this.#plan)
-    else if (workload !== 'state')
-      for (const topic of TOPICS) if (randomInt(random, 4) > 0) application.subscribe(topic)
-    await state.open(this.#plan)
+    if (uses(plan, 'sharding')) application.sharding.open(plan)
+    if (uses(plan, 'messages')) for (const topic of TOPICS) if (randomInt(random, 4) > 0) application.subscribe(topic)
+    await state.open(plan)
+    if (uses(plan, 'mailbox')) await application.mailbox.open(node as MailboxNode, plan)
     this.#applications.push(application)
+    this.#onChange()
     return application
-  }
-
-  #seeds(random: () => number): string[] {
-    return sampleItems(this.live, pick([1, SEED_COUNT], random), random).map(({ node }) => node.address)
   }
 
   #name(): string {
@@ -247,7 +351,12 @@ export async function startCluster(cluster: Cluster, { seed, nodes }: Plan): Pro
   for (let i = 0; i < nodes; i++) await cluster.add(random)
 }
 
-function knows(from: Application, { node: { name, address } }: Application): boolean {
-  const member = from.node.member(name)
-  return from.seeds.includes(address) || (member?.address === address && member.status !== 'left')
+/** Returns the time up to which a process could write to its disk, unless it has had a minute to catch up since. */
+function lastWritableAt({ diskFaults }: Process, at: number): number {
+  return diskFaults.find(({ to }) => to + MINUTE > at)?.from ?? at
+}
+
+/** A node without other seeds is its own seed, and starts a cluster. */
+function writeSeeds(disk: MemoryDisk, name: string, seeds: readonly Process[]): void {
+  disk.writeFile(SEED_FILE, seeds.map(({ address }) => address).join('\n') || name)
 }

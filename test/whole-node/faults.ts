@@ -1,8 +1,10 @@
 import { randomInt, sampleItems } from '../../packages/hearsay/src/base/rng.ts'
 import { type Application, JOBS, TOPICS } from './application.ts'
-import { type Cluster, ENDINGS, type FaultContext, type Injector } from './cluster.ts'
+import { ENDINGS, type FaultContext, type Injector } from './cluster.ts'
 import { BROADCASTS } from './history.ts'
+import { NETWORK_INJECTORS } from './network-faults.ts'
 import { type FaultKind, HOUR, MINUTE, pick, SECOND } from './plan.ts'
+import { breakDisk } from './state/disks.ts'
 import { STATE_INJECTORS } from './state/faults.ts'
 
 /** Longer than connections stay open while idle. */
@@ -12,22 +14,35 @@ const BURST = 40
 /** How each kind of fault is applied. */
 export const INJECTORS: Readonly<Record<FaultKind, Injector>> = {
   ...STATE_INJECTORS,
-
-  partition: (context) => split(context, 'partition'),
-  'one-way partition': (context) => split(context, 'partitionOneWay'),
+  ...NETWORK_INJECTORS,
 
   pause: ({ cluster, random, wait }) =>
     cluster.withVictims(pick([1, 1, 2], random), random, async (victims) => {
-      for (const victim of victims) setPaused(cluster, victim, true)
+      cluster.setPaused(victims, true)
       await wait()
-      for (const victim of victims) setPaused(cluster, victim, false)
+      cluster.setPaused(victims, false)
     }),
 
-  async 'packet loss'({ cluster, random, wait }) {
-    const undo = cluster.net.addLoss(pick([0.05, 0.2, 0.4], random))
-    await wait()
-    undo()
-    return true
+  'full disk': (context) => breakDisk(context, 'fill'),
+  'failing disk': (context) => breakDisk(context, 'fail'),
+
+  'slow CPU': (context) => overload(context, ({ node }) => context.cluster.net.limitCpu(node, 0.001)),
+  'held packets': (context) => overload(context, ({ node }) => context.cluster.net.holdMessages(node)),
+  corruption: (context) =>
+    overload(context, ({ process }) => context.cluster.net.simulation.network.addCorruption(0.2, [process.machine])),
+
+  /** The kill comes during the handover, or while the leave is announced. */
+  async 'kill during leave'({ cluster, random, wait }) {
+    let wasLeaving = false
+    await cluster.withVictims(1, random, async (victims) => {
+      const victim = victims[0] as Application
+      await Promise.race([cluster.stop(victim, 'leave'), cluster.net.sleep(pick([0, 1, 3, 10, 50, 400], random))])
+      wasLeaving = victim.process.leave === undefined
+      if (wasLeaving) cluster.kill(victim, pick(['crash', 'power cut'] as const, random))
+      await wait()
+      await cluster.restart(victim, random)
+    })
+    return wasLeaving
   },
 
   crash: (context) => restart(context, 'crash'),
@@ -100,7 +115,7 @@ export const INJECTORS: Readonly<Record<FaultKind, Injector>> = {
     resume()
     if (cluster.running.length === 0) return false
     const publisher = pick(cluster.running, random)
-    if (isReset) cluster.net.resetConnections(publisher.node)
+    if (isReset) cluster.resetConnections(publisher)
     const topic = pick(TOPICS, random)
     for (let i = 0; i < BURST; i++) void publisher.publish(topic, 8000)
     return true
@@ -116,23 +131,12 @@ export const INJECTORS: Readonly<Record<FaultKind, Injector>> = {
     }),
 }
 
-/** A node that starts on a new machine meanwhile can reach both sides. */
-async function split({ cluster, random, wait }: FaultContext, how: 'partition' | 'partitionOneWay'): Promise<boolean> {
-  const nodes = cluster.live.map(({ node }) => node)
-  if (nodes.length < 2) return false
-  const side = sampleItems(nodes, pick([1, nodes.length - 1, nodes.length >> 1], random), random)
-  const rest = nodes.filter((node) => !side.includes(node))
-  const heal = cluster.net[how](side, rest)
-  await wait()
-  heal()
-  return true
-}
-
-function setPaused({ net }: Cluster, application: Application, isPaused: boolean): void {
-  application.isPaused = isPaused
-  if (isPaused) net.pause(application.node)
-  else net.resume(application.node)
-  application.sharding.setPaused(isPaused)
+function overload({ cluster, random, wait }: FaultContext, apply: (victim: Application) => () => void): Promise<boolean> {
+  return cluster.withVictims(1, random, async (victims) => {
+    const undo = apply(victims[0] as Application)
+    await wait()
+    undo()
+  })
 }
 
 /** Ends a node just after it has published, and usually starts it again. */
@@ -141,7 +145,7 @@ function restart({ cluster, random, wait }: FaultContext, how: (typeof ENDINGS)[
     const victim = victims[0] as Application
     await Promise.race([victim.publish(pick([...TOPICS, BROADCASTS], random)), cluster.net.sleep(1)])
     await cluster.stop(victim, how)
-    if (cluster.live.length > 2 && randomInt(random, 4) === 0) return
+    if (cluster.live.length > 2 && cluster.history.plan.hasQuorum !== true && randomInt(random, 4) === 0) return
     await wait()
     await cluster.restart(victim, random)
   })

@@ -1,8 +1,9 @@
 import type { ServiceInstance } from '../../packages/hearsay/src/plugins/index.ts'
 import type { UnconfirmedState } from '../../packages/hearsay/src/index.ts'
 import type { Entry, Snapshot } from '../sharding/history.ts'
-import type { Fault } from './plan.ts'
+import type { Fault, Plan } from './plan.ts'
 import { type Holder, Ledger, type Reading } from './state/ledger.ts'
+import type { Timeline } from './timeline.ts'
 
 /** Judges one documented guarantee, from the history alone. */
 export interface Checker {
@@ -11,6 +12,9 @@ export interface Checker {
   readonly withinMs?: number
   violations(history: History): Iterable<string>
 }
+
+/** Records a call, its end and its error. */
+export type Track = (name: string, action: () => unknown) => void
 
 /** The name under which broadcasts are recorded, as a topic. */
 export const BROADCASTS = ''
@@ -21,6 +25,7 @@ export interface SeenMember {
   readonly instance: string | undefined
   readonly address: string
   readonly status: string
+  readonly incarnation: number
   readonly tags: Readonly<Record<string, string>>
 }
 
@@ -78,7 +83,11 @@ export interface Published {
 /** The report of a process from when the cluster was last inspected. */
 export interface View {
   readonly isClosed: boolean
+  readonly at: number
   readonly members: readonly SeenMember[]
+  readonly findings: readonly Omit<Warning, 'at'>[]
+  /** The status of each message in the mailbox. */
+  readonly mail: readonly (string | undefined)[] | undefined
   readonly state: StateView | undefined
   readonly sharding: Snapshot | undefined
 }
@@ -123,10 +132,45 @@ export interface LimitTrial {
   readonly hadEffect: boolean
 }
 
+export interface Warning {
+  readonly code: string
+  readonly message: string
+  readonly at: number
+}
+
+/** A time in which the disk of a process was full or failing. */
+export interface DiskFault {
+  readonly from: number
+  readonly to: number
+  hasRefusedWrite: boolean
+  /** The codes of the node's findings just before the end. */
+  readonly findings: readonly string[]
+}
+
+/** A message in the mailbox. */
+export interface Mail {
+  readonly id: string
+  readonly to: string
+  readonly ttlMs: number | undefined
+  readonly sentAt: number
+  isAccepted: boolean
+  /** The calls to `ack()` that have resolved. */
+  readonly acks: { readonly process: Process; readonly at: number }[]
+  readonly yields: { readonly process: Process; readonly at: number }[]
+}
+
 /** One node, from its start to its end. */
 export interface Process extends Holder {
   readonly instance: string
   readonly address: string
+  /** The index of its machine. */
+  readonly machine: number
+  /** The processes in its seed file. */
+  seeds: readonly Process[]
+  readonly warnings: Warning[]
+  readonly diskFaults: DiskFault[]
+  /** When its gossip queue was last seen empty. */
+  drainedAt: number
   readonly startedAt: number
   /** The process whose snapshot this one started from. */
   readonly predecessor: Process | undefined
@@ -143,6 +187,8 @@ export interface Process extends Holder {
   isSynced: boolean
   /** Its `version` tag, which only increases. */
   version: number
+  /** When it first met a member of the cluster, as opposed to other newcomers. */
+  admittedAt: number | undefined
   /** When the cluster first recovered from a round with this process in it. */
   settledAt: number | undefined
   /** For a graceful leave, `at` is when `leave()` was called. */
@@ -166,12 +212,12 @@ export interface Round {
   healedAt: number | undefined
   /** When the guarantees that hold eventually first held again. */
   recoveredAt: number | undefined
-  /** Whether some nodes had no way to find each other, and had to be joined by hand. */
-  neededOperator: boolean
 }
 
 /** Everything that the applications did and saw, in virtual time. The checkers read nothing else. */
 export class History {
+  readonly plan: Plan
+  readonly timeline: Timeline
   readonly rounds: Round[] = []
   readonly processes: Process[] = []
   readonly subscriptions: Subscription[] = []
@@ -181,7 +227,7 @@ export class History {
   readonly ledger: Ledger = new Ledger()
   /** The writes for two replicas that timed out. */
   readonly timeouts: { readonly process: Process; readonly startedAt: number; readonly at: number }[] = []
-  /** In strict mode: the periods in which a clock was wrong by enough for stores to reject each other's records. */
+  /** The periods in which a clock was wrong by more than a minute. */
   readonly skews: { readonly from: number; to: number }[] = []
   /** The additions to, and the granted sales from, each escrow counter. */
   readonly sales: { readonly name: string; readonly added: number; readonly sold: number }[] = []
@@ -192,10 +238,22 @@ export class History {
   readonly limits: LimitTrial[] = []
   /** The events of the ring, the singleton and the cache. A client is a position in `processes`. */
   readonly sharding: Entry[] = []
+  /** The times at which a process could reach no more than half of the members. Each lasts until the round's recovery. */
+  readonly minorities: { readonly process: Process; readonly from: number }[] = []
+  readonly mail: Mail[] = []
+  /** When the last process that had synced ended, if that has happened. */
+  lostAllAt = -1
+  /** Each time that a member's incarnation was lower than before, although it had been live since. */
+  readonly regressions: string[] = []
   readonly calls: Call[] = []
   /** Each time that a node has quarantined a member, or has dropped a message as forged. */
   readonly blames: string[] = []
   readonly errors: { readonly process: Process; readonly text: string }[] = []
+
+  constructor(plan: Plan, timeline: Timeline) {
+    this.plan = plan
+    this.timeline = timeline
+  }
 
   /** The processes that no fault has ended. */
   get live(): Process[] {

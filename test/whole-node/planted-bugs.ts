@@ -2,7 +2,7 @@ import type { EventEmitter } from 'node:events'
 import type { HearsayNode, TopicMessage } from '../../packages/hearsay/src/index.ts'
 import type { Catalog, CatalogApi, ServiceInstance } from '../../packages/hearsay/src/plugins/index.ts'
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
-import type { PlantedBug } from './cluster.ts'
+import type { PlantedBug, Sabotage } from './cluster.ts'
 import type { Gap } from './history.ts'
 import { planWith, SECOND } from './plan.ts'
 import { SHARDING_BUGS } from './sharding/planted-bugs.ts'
@@ -12,6 +12,9 @@ const SHORT_PARTITION = planWith('partition', 40)
 const LONG_PARTITION = planWith('partition', 100)
 const RESTART = planWith('graceful leave', 5)
 const LATE_SUBSCRIBER = planWith('late subscriber', 10)
+
+/** Members do not refute suspicions, so one that was declared failed never returns. */
+export const NO_REFUTATION: Sabotage = { options: { swim: { refute: false } } }
 
 type Listener<T> = (value: T) => void
 type Wrapper<T> = (listener: Listener<T>) => Listener<T>
@@ -74,7 +77,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   { checker: 'member lists converge', plan: SHORT_PARTITION, tamper: (node) => Object.assign(node, { setTags() {} }) },
   { checker: 'one member event per change', plan: RESTART, tamper: (node) => intercept(node, 'join', stutter) },
   {
-    checker: 'a graceful leave is no failure',
+    checker: 'only an unreachable member fails',
     plan: planWith('graceful leave', 30),
     tamper: (node) => Object.assign(node, { leave: () => node.close().then(() => ({ unconfirmed: [] })) }),
   },
@@ -119,7 +122,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   { checker: 'every gap has a cause', plan: SHORT_PARTITION, options: { broadcasts: { retentionMs: 10 * SECOND } } },
   {
-    checker: 'prompt delivery after an absence',
+    checker: 'prompt delivery',
     plan: SHORT_PARTITION,
     tamper: (node, net) => {
       const isRemote = ({ from }: TopicMessage): boolean => from !== node.name

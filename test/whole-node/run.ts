@@ -1,4 +1,5 @@
 import { randomInt, sampleItems } from '../../packages/hearsay/src/base/rng.ts'
+import { isPage } from '../sharding/cache-workload.ts'
 import { entriesOf } from '../support/history-file.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { TOPICS } from './application.ts'
@@ -6,7 +7,8 @@ import { CHECKERS } from './checkers.ts'
 import { Cluster, type Sabotage, startCluster } from './cluster.ts'
 import { INJECTORS } from './faults.ts'
 import { BROADCASTS, type Checker, type History, type Round } from './history.ts'
-import { DAY, type Fault, MINUTE, pick, type Plan, randomStream, SECOND } from './plan.ts'
+import { DAY, type Fault, MINUTE, pick, type Plan, randomStream, SECOND, uses } from './plan.ts'
+import { formatTunables } from './tunables.ts'
 
 /** A broken guarantee. */
 export interface Violation {
@@ -38,6 +40,9 @@ export interface Outcome extends RunOutcome {
   readonly handoffs: number
   readonly singletonRuns: number
   readonly cacheReads: number
+  readonly nestedRequests: number
+  readonly nestedReads: number
+  readonly acknowledgedMail: number
   readonly virtualDays: number
 }
 
@@ -46,6 +51,13 @@ const ACTION_MS = 250
 const MAX_ACTIONS = 600
 /** How long the workload continues after the faults. */
 const AFTERMATH_MS = 5 * SECOND
+/** The time in which new nodes agree on their first quorum. */
+const FORMATION_MS = 15 * SECOND
+/** How long extreme settings may delay convergence. */
+const EXTREME_MS = 400 * SECOND
+/** How long the cluster has to recover by itself, before the operator reads its findings. */
+const OPERATOR_MS = 45 * SECOND
+const POLL_MS = 500
 const INSPECTION_MS = 2 * SECOND
 /** The time that is run in full before and after a fast-forward, for failure detection and for the timers that became due. */
 const LEAD_IN_MS = 40 * SECOND
@@ -88,6 +100,11 @@ class Run {
     const { faults } = this.#plan
     try {
       await startCluster(this.cluster, this.#plan)
+      if (this.#plan.workload === 'membership') {
+        this.cluster.net.setInterval(() => {
+          for (const application of this.cluster.running) application.poll()
+        }, POLL_MS)
+      }
       for (const index of new Set([-1, ...faults.map(({ round }) => round)])) {
         await this.#playRound(
           index,
@@ -111,13 +128,16 @@ class Run {
     const gaps = (reason: string): number => received.filter(({ gap }) => gap?.reason === reason).length
     const violations = this.#violations
     const { ledger, processes, sales, fetches, sharding } = this.#history
+    const lines = violations.map(({ checker, text }) => `${checker}: ${text}`)
+    const { tunables } = this.#plan
+    if (lines.length > 0 && tunables !== undefined) lines.push(`tunables: ${formatTunables(tunables)}`)
     return {
       plan: this.#plan,
       nodes: this.#plan.nodes,
       faults: this.#applied.length,
       applied: this.#applied,
       traceHash: this.cluster.net.traceHash,
-      failure: violations.map(({ checker, text }) => `${checker}: ${text}`).join('\n') || undefined,
+      failure: lines.join('\n') || undefined,
       violations,
       recoveryMs: this.#recoveryMs,
       deliveries: received.filter(({ message }) => message !== undefined).length,
@@ -135,6 +155,9 @@ class Run {
       handoffs: entriesOf(sharding, 'received').length,
       singletonRuns: entriesOf(sharding, 'task started').length,
       cacheReads: entriesOf(sharding, 'read').length,
+      nestedRequests: entriesOf(sharding, 'requesting').filter(({ parent }) => parent !== undefined).length,
+      nestedReads: entriesOf(sharding, 'read').filter(({ key }) => isPage(key)).length,
+      acknowledgedMail: this.#history.mail.filter(({ acks }) => acks.length > 0).length,
       virtualDays: Math.floor(this.cluster.net.now / DAY),
     }
   }
@@ -146,17 +169,17 @@ class Run {
       startedAt: net.now,
       healedAt: undefined,
       recoveredAt: undefined,
-      neededOperator: false,
     }
     this.#history.rounds.push(round)
     this.#silences = 0
     const random = randomStream(this.#plan.seed, `workload ${index}`)
     const fullMs = Math.max(0, ...faults.map((fault) => (fault.isFastForwarded ? 0 : fault.durationMs)))
+    if (index < 0 && this.#plan.hasQuorum === true) await net.advance(FORMATION_MS)
     const stopWorkload = this.#startWorkload(Math.max(ACTION_MS, fullMs / MAX_ACTIONS), random)
     await this.#injectAll(faults)
     round.healedAt = net.now
-    this.cluster.joinSeparateGroups()
-    if (this.#silences === 0 && this.#plan.workload !== 'state') {
+    this.cluster.updateSeeds()
+    if (this.#silences === 0 && uses(this.#plan, 'messages')) {
       for (const publisher of sampleItems(this.cluster.running, 4, random)) {
         void publisher.publish(pick([...TOPICS, BROADCASTS], random))
       }
@@ -166,10 +189,14 @@ class Run {
     await this.#judge(round.healedAt)
     if (this.#violations.length > 0) return
     round.recoveredAt = net.now
-    if (this.#plan.workload === 'sharding' && faults.length > 0) await this.#playCalm(random)
+    const hadBadDisk = this.#history.live.some(({ diskFaults }) => diskFaults.some(({ from }) => from >= round.startedAt))
+    if (hadBadDisk || (uses(this.#plan, 'sharding') && faults.length > 0)) await this.#playCalm(random)
     await this.#emptyQuarantines(random)
     this.#history.ledger.settle(net.now)
-    for (const process of this.#history.live) process.settledAt ??= net.now
+    for (const process of this.#history.live) {
+      process.settledAt ??= net.now
+      process.admittedAt ??= net.now
+    }
   }
 
   /** Runs the workload on the recovered cluster, where no fault excuses anything. */
@@ -196,10 +223,7 @@ class Run {
     const tick = (): void => {
       const { running } = this.cluster
       if (this.#silences === 0 && this.#skip === undefined && running.length > 0) {
-        const application = pick(running, random)
-        const { workload } = this.#plan
-        const actor = workload === 'state' || workload === 'sharding' ? application[workload] : application
-        actor.act(random)
+        pick(running, random).act(random)
       }
       cancel = net.setTimeout(tick, this.#skip?.ms ?? randomInt(random, Math.ceil(2 * meanMs)))
     }
@@ -217,10 +241,7 @@ class Run {
       if (net.now >= deadline) throw new Error('a fault did not end, because a call to a node never settled')
       await net.advance(deadline - net.now + 1, () => this.#activeFaults === 0 || this.#skip !== undefined)
       if (this.#skip === undefined) continue
-      const { running } = this.cluster
-      for (const { sharding } of running) sharding.setPaused(true)
-      await net.fastForward(this.#skip.ms)
-      for (const { sharding } of running) sharding.setPaused(false)
+      await this.cluster.fastForward(this.#skip.ms)
       this.#skip.onDone()
       this.#skip = undefined
     }
@@ -232,6 +253,7 @@ class Run {
     const isApplied = await INJECTORS[fault.kind]({
       cluster: this.cluster,
       random: randomStream(fault.seed, 'fault'),
+      durationMs: fault.durationMs,
       wait: () => this.#wait(fault),
       silence: () => {
         this.#silences++
@@ -265,15 +287,15 @@ class Run {
     const waiting = new Set(CHECKERS.filter(({ withinMs }) => withinMs !== undefined))
     for (let isRecovered = false; !isRecovered; ) {
       await net.advance(INSPECTION_MS)
-      this.cluster.joinSeparateGroups()
+      if (net.now - healedAt > OPERATOR_MS) this.cluster.followAdvice()
       for (const application of this.cluster.live) application.inspect()
       isRecovered = true
       for (const checker of waiting) {
         const text = this.#firstViolation(checker)
         if (text === undefined) continue
         const { name, withinMs = 0 } = checker
-        this.#recoveryMs[name] = Math.max(this.#recoveryMs[name] ?? 0, net.now - healedAt + INSPECTION_MS)
-        if (net.now - healedAt < withinMs) isRecovered = false
+        if (this.#plan.tunables === undefined) this.#recoveryMs[name] = Math.max(this.#recoveryMs[name] ?? 0, net.now - healedAt + INSPECTION_MS)
+        if (net.now - healedAt < (this.#plan.tunables === undefined ? withinMs : EXTREME_MS)) isRecovered = false
         else if (waiting.delete(checker)) this.#violations.push({ checker: name, text })
       }
     }

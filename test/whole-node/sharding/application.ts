@@ -3,16 +3,13 @@ import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
 import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import type { Observation, Snapshot } from '../../sharding/history.ts'
 import { type ShardingNode, ShardingWorkload } from '../../sharding/workload.ts'
-import type { History, Process } from '../history.ts'
-import { pick, type Plan, randomStream } from '../plan.ts'
+import type { History, Process, Track } from '../history.ts'
+import { pick, type Plan, randomStream, uses } from '../plan.ts'
 
 const KEYS = 24
 const MAX_BURST = 8
 /** The documented errors of `ring.move()` when a member comes or goes. */
 const MOVE_ERRORS = ['ERR_NO_SUCH_MEMBER', 'ERR_UNAVAILABLE', 'ERR_MEMBER_LOST', 'ERR_TIMEOUT']
-
-/** Records a call, its end and its error. */
-type Track = (name: string, action: () => unknown) => void
 
 /** The part of an application that uses a ring, a singleton and a cache. It does nothing until it is opened. */
 export class ShardingApplication {
@@ -36,17 +33,20 @@ export class ShardingApplication {
     this.#track = track
   }
 
-  open({ seed }: Plan): void {
+  open({ seed, hasQuorum = false }: Plan): void {
     this.#isOpen = true
     this.#workload = new ShardingWorkload(this.#node as ShardingNode, {
       client: this.#client,
       keys: KEYS,
+      requireQuorum: hasQuorum,
+      isNested: true,
       isBalanced: randomInt(randomStream(seed, 'balance'), 4) === 0,
       coalesce: pick(['local', 'local', 'cluster'] as const, randomStream(seed, 'coalesce')),
       now: () => this.#net.now,
       sleep: (ms) => this.#sleep(ms),
       record: (observation) => this.record(observation),
     })
+    if (uses(this.#history.plan, 'some state')) return
     const onReady = (): void => void (this.#process.isSynced = true)
     this.#workload.ring.ready().then(onReady, () => {})
   }
@@ -79,7 +79,7 @@ export class ShardingApplication {
   /** Holds back the handlers, loads and the task, whose timers belong to the simulation and not to the node. */
   setPaused(isPaused: boolean): void {
     this.record({ type: isPaused ? 'paused' : 'resumed' })
-    for (const wake of this.#sleepers ?? []) wake()
+    for (const wake of this.#sleepers ?? []) this.#net.setTimeout(wake, 1)
     this.#sleepers = isPaused ? [] : undefined
   }
 

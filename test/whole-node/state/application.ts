@@ -8,11 +8,11 @@ import {
   Stock,
 } from '../../../packages/hearsay/src/index.ts'
 import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
-import type { Fetch, History, Payload, Process, StateView } from '../history.ts'
-import { pick, type Plan, randomStream, SECOND } from '../plan.ts'
+import type { Fetch, History, Payload, Process, StateView, Track } from '../history.ts'
+import { pick, type Plan, randomStream, SECOND, uses } from '../plan.ts'
 import { CRDTS, openCrdt } from './crdts.ts'
-import { isHealthy } from './checkers.ts'
-import { type Contents, DURABLE, type Reading } from './ledger.ts'
+import { hadDiskFault, isDiskError } from './disks.ts'
+import { type Contents, DURABLE, isDurable, type Reading } from './ledger.ts'
 import type { Operation, Replica } from './replica.ts'
 import { openStore } from './stores.ts'
 
@@ -24,12 +24,11 @@ const DURABLE_CRDTS = ['g-counter', 'pn-counter', 'lww-map', 'or-map']
 const TYPES_IN_MEMORY = 4
 const TYPES_ON_DISK = 2
 const PAYLOAD_BYTES = [30, 1000, 65_536, 140_000]
+/** The documented errors of `ready()` when the other replicas cannot be reached. */
+const READY_ERRORS = ['ERR_NOT_CAUGHT_UP', 'ERR_UNAVAILABLE', 'ERR_TIMEOUT']
 const FETCH_TIMEOUT_MS = 20 * SECOND
 
 type Escrow = Pick<ReplicatedValue<Stock | BoundedCounter>, 'name' | 'value' | 'ready'>
-
-/** Records a call, its end and its error. */
-type Track = (name: string, action: () => unknown) => void
 
 /** The part of an application that uses stores, CRDTs, gauges and payloads. */
 export class StateApplication {
@@ -58,10 +57,11 @@ export class StateApplication {
   }
 
   /** Opens what the plan asks for. It does not wait for the initial sync. */
-  async open({ seed, workload, hasGauges }: Plan): Promise<void> {
-    if (workload === 'messages' || workload === 'sharding') return
+  async open(plan: Plan): Promise<void> {
+    if (!uses(plan, 'some state')) return
+    const { seed, hasGauges } = plan
     const node = this.#node
-    const isFull = workload === 'state'
+    const isFull = uses(plan, 'all state')
     const random = randomStream(seed, 'types')
     const inMemory = isFull ? sampleItems(Object.keys(CRDTS), TYPES_IN_MEMORY, random) : FEW_CRDTS
     const onDisk = isFull ? sampleItems(DURABLE_CRDTS, TYPES_ON_DISK, random) : []
@@ -80,15 +80,37 @@ export class StateApplication {
     this.#gauge?.set(this.#process.load)
     this.#history.ledger.start(this.#process)
     this.#track('ready', async () => {
-      const startedAt = this.#net.now
-      try {
-        await Promise.all([...this.#replicas, ...this.#escrows].map((replica) => replica.ready()))
-        this.#process.isSynced = true
-      } catch (error) {
-        const hasLostSource = (error as Error).message.includes('went away before it synced')
-        if (!hasLostSource || isHealthy(this.#history, startedAt, this.#net.now)) throw error
-      }
+      const replicas = this.#replicas.map((replica) => this.#untilReady(replica, () => this.#onReady(replica)))
+      await Promise.all([...replicas, ...this.#escrows.map((escrow) => this.#untilReady(escrow, () => {}))])
+      this.#process.isSynced = true
     })
+  }
+
+  /** `ready()` may reject during an outage. The replica must converge all the same. */
+  async #untilReady(replica: Pick<Replica, 'ready'>, onReady: () => void): Promise<void> {
+    const { timeline } = this.#history
+    const hadFault = (since: number): boolean =>
+      timeline.around(this.#process, since, this.#net.now).length > 0 ||
+      this.#history.processes.some((process) => hadDiskFault(process, since, this.#net.now))
+    const startedAt = this.#net.now
+    try {
+      await replica.ready()
+    } catch (error) {
+      if (!READY_ERRORS.includes((error as { code?: string }).code ?? '') || !hadFault(startedAt)) throw error
+      return
+    }
+    onReady()
+  }
+
+  /** A replica that is ready has what a settled member had before this node started, if it has heard of that member. */
+  #onReady(replica: Replica): void {
+    const process = this.#process
+    if (this.#node.isClosed) return
+    const { ledger, live, timeline } = this.#history
+    const source = live.find((other) => other.settledAt !== undefined && timeline.haveMet(process, other))
+    if (source === undefined) return
+    const since = Math.min(process.startedAt, this.#history.roundAt(process.startedAt).startedAt) + 0.001
+    ledger.observeReady(process, replica.name, replica.read(), source, since, this.#net.now)
   }
 
   /** Does one random thing. */
@@ -167,29 +189,54 @@ export class StateApplication {
       ledger.add(this.#process, replica.name, update, contents, this.#net.now, this.clockErrorMs),
     )
     this.#track(`a write to ${replica.name}`, async () => {
-      const result = operation.run()
-      const reading = replica.read()
-      for (const write of writes) ledger.observeWrite(write, reading)
       const startedAt = this.#net.now
+      let reading: Reading | undefined
       try {
+        const result = operation.run()
+        reading = replica.read()
         await Promise.all([result, replica.flush?.()])
         for (const write of writes) ledger.acknowledge(write, replicas)
       } catch (error) {
+        if (isDurable(replica.name) && this.#isRefusedByDisk(error, startedAt)) {
+          for (const write of writes) ledger.refuse(write)
+          return
+        }
         if (replicas === 1 || (error as { code?: string }).code !== 'ERR_TIMEOUT') throw error
         this.#history.timeouts.push({ process: this.#process, startedAt, at: this.#net.now })
+      }
+      for (const write of writes) ledger.observeWrite(write, reading as Reading)
+    })
+  }
+
+  #isRefusedByDisk(error: unknown, since: number): boolean {
+    const fault = this.#process.diskFaults.at(-1)
+    if (fault === undefined || !isDiskError(error) || !hadDiskFault(this.#process, since, this.#net.now)) return false
+    fault.hasRefusedWrite ||= this.#net.now < fault.to
+    return true
+  }
+
+  /** Runs an update of an escrow counter, which a durable one may refuse while its disk fails. */
+  #update({ name }: Escrow, what: string, update: () => void): void {
+    this.#track(`${what} ${name}`, () => {
+      try {
+        update()
+      } catch (error) {
+        if (!isDurable(name) || !this.#isRefusedByDisk(error, this.#net.now)) throw error
       }
     })
   }
 
-  #addStock({ name, value }: Escrow, amount: number): void {
-    this.#track(`an addition to ${name}`, () => {
+  #addStock(escrow: Escrow, amount: number): void {
+    const { name, value } = escrow
+    this.#update(escrow, 'an addition to', () => {
       value.add(amount)
       this.#history.sales.push({ name, added: amount, sold: 0 })
     })
   }
 
-  #sell({ name, value }: Escrow, amount: number): void {
-    this.#track(`a sale from ${name}`, () => {
+  #sell(escrow: Escrow, amount: number): void {
+    const { name, value } = escrow
+    this.#update(escrow, 'a sale from', () => {
       if (value.take(amount).granted) this.#history.sales.push({ name, added: 0, sold: amount })
     })
   }
@@ -217,6 +264,7 @@ export class StateApplication {
       holders.push(this.#process)
       return shared
     } catch (error) {
+      if (isDiskError(error) && hadDiskFault(this.#process, fetch.startedAt, this.#net.now)) return undefined
       if ((error as { code?: string }).code !== 'ERR_UNAVAILABLE') throw error
       fetch.result = { is: 'unavailable', at: this.#net.now }
       return undefined

@@ -1,18 +1,8 @@
-import { type Checker, type History, type Process, type Round, seconds, type StateView } from '../history.ts'
-import { type FaultKind, MINUTE } from '../plan.ts'
+import { type Checker, type History, type Process, seconds, type StateView } from '../history.ts'
+import { MINUTE } from '../plan.ts'
+import { hadDiskFault } from './disks.ts'
 import { type Anomaly, type Contents, describe, mayReplace, type Reading, type Write } from './ledger.ts'
 
-/** The faults during which every node stays reachable, and none ends without leaving. */
-const GRACEFUL: ReadonlySet<FaultKind> = new Set([
-  'graceful leave',
-  'rolling replacement',
-  'late joiner',
-  'clock jump',
-  'deploys',
-  'short jobs',
-  'wrong clock',
-  'limits',
-])
 const AGGREGATE_TOLERANCE = 0.01
 
 /** The checkers for stores, CRDTs, aggregates and payloads. */
@@ -23,7 +13,8 @@ export const STATE_CHECKERS: readonly Checker[] = [
   { name: 'no deleted value returns', violations: returnedValues },
   { name: 'every value was written', violations: (history) => anomalies(history, 'unwritten') },
   { name: 'every quarantine has a cause', violations: (history) => anomalies(history, 'quarantined') },
-  { name: 'a healthy cluster confirms everything', violations: needlessDoubts },
+  { name: 'unknown is never empty', violations: (history) => anomalies(history, 'unready') },
+  { name: 'a reachable peer confirms everything', violations: needlessDoubts },
   { name: 'nothing is oversold', violations: oversold },
   { name: 'all stock can be sold', violations: unsoldStock },
   { name: 'limits apply when writing', violations: wrongLimits },
@@ -106,38 +97,45 @@ function* returnedValues(history: History): Iterable<string> {
   }
 }
 
-/** Returns whether all faults between two times were graceful. */
-export function isHealthy(history: History, from: number, to: number): boolean {
-  const rounds = history.rounds.slice(
-    history.rounds.indexOf(history.roundAt(from)),
-    history.rounds.indexOf(history.roundAt(to)) + 1,
+/** Returns whether a peer ran, could be reached and could write throughout a time span. */
+function wasAvailable({ timeline }: History, process: Process, peer: Process, from: number, to: number): boolean {
+  return (
+    runsUntil(peer, to) &&
+    timeline.between(process, peer, from, to).length === 0 &&
+    ![process, peer].some((each) => hadDiskFault(each, from, to))
   )
-  const isGraceful = ({ faults, neededOperator }: Round): boolean =>
-    !neededOperator && faults.every(({ kind, isFastForwarded }) => GRACEFUL.has(kind) && !isFastForwarded)
-  return rounds.every(isGraceful)
 }
 
 function runsUntil({ end }: Process, at: number): boolean {
   return end === undefined || end.at > at
 }
 
+/** The kinds of state that any one peer can take over. The others need particular members. */
+const TRANSFERABLE = ['store', 'crdt']
+
 /** With a peer that is ready and stays, `leave()` reports nothing, and a write for two replicas does not time out. */
 function* needlessDoubts(history: History): Iterable<string> {
-  for (const { name, end, leave } of history.processes) {
-    if (end === undefined || leave === undefined || !isHealthy(history, end.at, leave.at)) continue
-    const peer = leave.readyPeers.find((process) => runsUntil(process, leave.at))
-    const hadSkew = history.skews.some(({ from, to }) => from <= leave.at && to >= end.at)
+  const { processes, timeline, skews, plan } = history
+  for (const process of processes) {
+    const { name, end, leave } = process
+    if (end === undefined || leave === undefined) continue
+    const peer = leave.readyPeers.find((each) => wasAvailable(history, process, each, end.at, leave.at))
+    const hadSkew = plan.isStrict === true && skews.some(({ from, to }) => from <= leave.at && to >= end.at)
+    const missedAny =
+      timeline.around(process, end.at, leave.at).length > 0 ||
+      processes.some((each) => hadDiskFault(each, end.at, leave.at))
     for (const { kind, name: object, reason } of peer === undefined ? [] : leave.unconfirmed) {
       if (kind === 'store' && hadSkew) continue
+      if (kind === 'quarantine' ? process.mayQuarantine : !TRANSFERABLE.includes(kind) && missedAny) continue
       yield `${name} left at ${seconds(end.at)} beside ${peer?.name}, and reported ${kind} "${object}" (${reason})`
     }
   }
   for (const { process, startedAt, at } of history.timeouts) {
-    const hasPeer = history.processes.some(
-      (peer) => peer !== process && (peer.settledAt ?? at) <= startedAt && runsUntil(peer, at),
+    const hasPeer = processes.some(
+      (peer) =>
+        peer !== process && (peer.settledAt ?? at) <= startedAt && wasAvailable(history, process, peer, startedAt, at),
     )
-    if (hasPeer && runsUntil(process, at) && isHealthy(history, startedAt, at))
-      yield `a write for two replicas on ${process.name} timed out at ${seconds(at)}`
+    if (hasPeer && runsUntil(process, at)) yield `a write for two replicas on ${process.name} timed out at ${seconds(at)}`
   }
 }
 
@@ -205,9 +203,7 @@ function* wrongFetches(history: History): Iterable<string> {
   }
   for (const { process, holders, startedAt, result } of history.fetches) {
     if (result === undefined || result.is === 'intact') continue
-    const wasAvailable =
-      holders.some((holder) => runsUntil(holder, result.at)) && isHealthy(history, startedAt, result.at)
-    if (result.is === 'damaged' || wasAvailable)
+    if (result.is === 'damaged' || holders.some((holder) => wasAvailable(history, process, holder, startedAt, result.at)))
       yield `the payload that ${process.name} fetched at ${seconds(startedAt)} was ${result.is}`
   }
 }

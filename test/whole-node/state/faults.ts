@@ -1,6 +1,6 @@
 import { randomInt, sampleItems } from '../../../packages/hearsay/src/base/rng.ts'
 import type { Application } from '../application.ts'
-import { type Cluster, ENDINGS, type Injector } from '../cluster.ts'
+import { type Cluster, ENDINGS, type Injector, type StartOptions } from '../cluster.ts'
 import { DAY, HORIZON_MS, HOUR, MINUTE, pick, SECOND, type StateFaultKind } from '../plan.ts'
 import { Prober, TRIALS } from './limits.ts'
 
@@ -58,6 +58,21 @@ export const STATE_INJECTORS: Readonly<Record<StateFaultKind, Injector>> = {
       for (const victim of victims) await cluster.replace(victim, keep, random)
     }),
 
+  /** Every other member pauses just after a newcomer has joined, and before it can have synced. */
+  async 'paused holders'({ cluster, random, wait }) {
+    const holders = cluster.running
+    return cluster.reserving(holders, async () => {
+      const newcomer = await cluster.add(random)
+      await cluster.reserving([newcomer], async () => {
+        const joined = new Promise((resolve) => newcomer.node.once('join', resolve))
+        await Promise.race([joined, cluster.net.sleep(SECOND)])
+        cluster.setPaused(holders, true)
+        await wait()
+        cluster.setPaused(holders, false)
+      })
+    })
+  },
+
   /** The backup replaces its node's disk, starts a second node, or is all that remains of the cluster. */
   async 'restored backup'({ cluster, random, wait }) {
     const source = pick(cluster.running, random)
@@ -67,7 +82,7 @@ export const STATE_INJECTORS: Readonly<Record<StateFaultKind, Injector>> = {
     if (use === 'copy') await cluster.add(random, { backup })
     else {
       await stopAll(cluster, use === 'rollback' ? [source] : cluster.running, random, pick(ENDINGS, random))
-      await bringBack(cluster, [source], random, (join) => cluster.restart(source, random, { backup, ...join }))
+      await bringBack(cluster, [source], random, (start) => cluster.restart(source, random, { backup, ...start }))
     }
     return true
   },
@@ -82,18 +97,18 @@ export const STATE_INJECTORS: Readonly<Record<StateFaultKind, Injector>> = {
       }
       await wait()
       if (randomInt(random, 3) === 0) await deploy(cluster, random)
-      await bringBack(cluster, victims, random, (join, victim) => cluster.restart(victim, random, join))
+      await bringBack(cluster, victims, random, (start, victim) => cluster.restart(victim, random, start))
     }),
 
   async 'long isolation'({ cluster, random, wait }) {
     const { running, net } = cluster
     if (running.length < 2) return false
     const startedAt = net.now
-    const rejoin = isolate(cluster, sampleItems(running, pick([1, running.length >> 1], random), random))
+    const heal = isolate(cluster, sampleItems(running, pick([1, running.length >> 1], random), random), random)
     await wait()
     // Each side has missed the deletions of the other.
     if (net.now - startedAt >= HORIZON_MS) for (const { process } of running) process.mayQuarantine = true
-    rejoin()
+    heal()
     return true
   },
 
@@ -141,7 +156,7 @@ async function stopAll(
   random: () => number,
   how: (typeof ENDINGS)[number],
 ): Promise<void> {
-  const heal = randomInt(random, 3) === 0 ? partition(cluster, victims) : undefined
+  const heal = randomInt(random, 3) === 0 ? isolate(cluster, victims, random) : undefined
   if (heal !== undefined) await cluster.net.sleep(SYNC_MS / 2)
   await Promise.all(victims.map((victim) => cluster.stop(victim, how)))
   heal?.()
@@ -152,7 +167,7 @@ async function bringBack(
   cluster: Cluster,
   victims: readonly Application[],
   random: () => number,
-  restart: (options: { join?: string[] }, victim: Application) => Promise<Application>,
+  restart: (start: StartOptions, victim: Application) => Promise<Application>,
 ): Promise<void> {
   const meeting = pick(['cluster', 'each other', 'newcomers'], random)
   if (meeting === 'cluster' && cluster.running.length > 0) {
@@ -160,30 +175,18 @@ async function bringBack(
     return
   }
   const group: Application[] = []
-  const join = (): string[] => group.map(({ node }) => node.address)
   const newcomers = meeting === 'newcomers' ? 2 : 0
-  while (group.length < newcomers) group.push(await cluster.add(random, { join: join() }))
-  const rejoin = isolate(cluster, [...group, ...victims])
+  while (group.length < newcomers) group.push(await cluster.add(random, { seeds: [...group] }))
+  const heal = isolate(cluster, [...group, ...victims], random)
   if (group.length > 0) await cluster.net.sleep(SYNC_MS / 2)
-  for (const victim of victims) group.push(await restart({ join: join() }, victim))
+  for (const victim of victims) group.push(await restart({ seeds: [...group] }, victim))
   // The newcomers get the same outdated records.
   if (group.some(({ process }) => process.mayQuarantine)) for (const { process } of group) process.mayQuarantine = true
   await cluster.net.sleep(SYNC_MS)
-  rejoin()
+  heal()
 }
 
-function partition({ net, live }: Cluster, side: readonly Application[]): () => void {
-  const nodes = (applications: readonly Application[]) => applications.map(({ node }) => node)
-  return net.partition(nodes(side), nodes(live.filter((application) => !side.includes(application))))
-}
-
-/** Partitions some machines from the rest. The returned function heals that, and joins the two sides by hand. */
-function isolate(cluster: Cluster, side: readonly Application[]): () => void {
-  const heal = partition(cluster, side)
-  const other = cluster.live.find((application) => !side.includes(application))
-  const { address } = (side[0] as Application).node
-  return () => {
-    heal()
-    other?.join(address)
-  }
+/** Partitions some machines from the rest, until the returned function is called. */
+function isolate(cluster: Cluster, side: readonly Application[], random: () => number): () => void {
+  return cluster.links.break(cluster.divide(side, random)).heal
 }

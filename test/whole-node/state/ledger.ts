@@ -37,6 +37,8 @@ export interface Write extends Update {
   /** Whether it may be missing, because no running replica was known to have it when a replica was lost. */
   isExcused: boolean
   wasQuarantined: boolean
+  /** Whether the call failed because of a disk. The write may or may not have taken effect. */
+  isRefused: boolean
 }
 
 /** The writes that some replicas are known to have, each with the time since when. */
@@ -52,7 +54,7 @@ export interface Holder {
 
 /** A value that a replica should not have shown. */
 export interface Anomaly {
-  readonly kind: 'unwritten' | 'unread' | 'returned' | 'quarantined'
+  readonly kind: 'unwritten' | 'unread' | 'returned' | 'quarantined' | 'unready'
   readonly text: string
 }
 
@@ -90,7 +92,7 @@ export class Ledger {
   /** Records the start of a process, with the holdings on its disk. */
   start(holder: Holder): void {
     this.#running.add(holder)
-    for (const write of holder.holdings.keys()) write.isExcused = false
+    for (const write of holder.holdings.keys()) write.isExcused = write.isRefused
   }
 
   /** Records that a process has crashed, or has begun to leave. */
@@ -126,6 +128,7 @@ export class Ledger {
       minEnds: this.#ends + 1,
       isExcused: false,
       wasQuarantined: false,
+      isRefused: false,
     }
     this.writes.push(write)
     this.#byKey.set(`${object} ${key}`, [...earlier, write])
@@ -137,6 +140,23 @@ export class Ledger {
   acknowledge(write: Write, replicas: number): void {
     write.writer.holdings.set(write, Number.NEGATIVE_INFINITY)
     write.minEnds += replicas - 1
+  }
+
+  /** Records that a write has failed because of a disk. Nobody has to keep it. */
+  refuse(write: Write): void {
+    write.isRefused = true
+    write.isExcused = true
+    for (const { holdings } of [write.writer, ...this.#running]) holdings.delete(write)
+  }
+
+  /** Records what a replica shows when its `ready()` resolves, given another replica that it had to hear from. */
+  observeReady(holder: Holder, object: string, { contents, quarantined }: Reading, source: Holder, since: number, at: number): void {
+    for (const [write, heldSince] of source.holdings) {
+      if (write.object !== object || write.value === undefined || heldSince >= since || write.mayExpireAt <= at) continue
+      const isShown = [contents, quarantined].some((each) => each?.get(write.key)?.includes(write.value ?? ''))
+      if (!isShown && !this.writesTo(object, write.key).some((other) => mayReplace(other, write)))
+        this.#note('unready', `${holder.name} was ready at ${(at / 1000).toFixed(3)} s without ${describe(write)}, which ${source.name} has`)
+    }
   }
 
   /** Records what a running replica shows. */
@@ -199,6 +219,7 @@ export class Ledger {
 }
 
 function hold({ holdings }: Holder, write: Write, at: number): void {
+  if (write.isRefused) return
   if (!holdings.has(write)) holdings.set(write, at)
   write.isExcused = false
 }

@@ -72,7 +72,7 @@ export const STATE_BUGS: readonly PlantedBug[] = [
     tamper: (node) => wrapStores(node, (store) => wrap(store.quarantine, 'entries', () => store.entries())),
   },
   {
-    checker: 'a healthy cluster confirms everything',
+    checker: 'a reachable peer confirms everything',
     plan: MIXED_JOBS,
     tamper: (node) => wrap(node, 'leave', (leave) => leave({ timeoutMs: 1 })),
   },

@@ -1,19 +1,14 @@
 import { randomInt, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
-import { sampleTunables, type Tunables, RANDOM_FAULTS, randomSchedule } from '../../packages/hearsay/src/sim/index.ts'
+import { RANDOM_FAULTS, randomSchedule } from '../../packages/hearsay/src/sim/index.ts'
 import type { Fault, FaultSchedule } from '../../packages/hearsay/src/sim/faults/fault.ts'
-import { TUNABLES } from './tunables.ts'
 
-/** All parameters of a run, as plain data. */
+/** The cluster and the random faults of a seed, for the checks of single protocols. */
 export interface Plan {
   readonly nodes: number
   readonly durationMs: number
   readonly loss: number
   /** Whether a layer-level run encodes its messages. Default nodes always do. */
   readonly wire: boolean
-  /** The settings that have extreme values in this run. */
-  readonly tunables: Tunables
-  /** Whether nodes use heartbeat detection in addition to probes. */
-  readonly heartbeats: boolean
   /** The faults, with times relative to the start of the run. */
   readonly schedule: FaultSchedule
 }
@@ -33,9 +28,7 @@ export function planOf(seed: number): Plan {
   const scheduleOptions = { nodes, durationMs, intensity, restarts, kinds, triggered: 0.2, repeated: 0.2 }
   const schedule = randomSchedule(rng, scheduleOptions)
   const loss = randomInt(random, 4) / 100
-  const tunables = seed % 2 === 0 ? sampleTunables(seed, TUNABLES) : {} // odd seeds test the default settings
-  const [wire, heartbeats] = [seed % 5 === 0, seed % 3 === 0]
-  return { nodes, durationMs, loss, wire, heartbeats, tunables, schedule: schedule.map(afterSettling) }
+  return { nodes, durationMs, loss, wire: seed % 5 === 0, schedule: schedule.map(afterSettling) }
 }
 
 /** Delays a fault until the cluster has formed. */

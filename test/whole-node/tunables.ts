@@ -1,13 +1,14 @@
 import { namedSeed, randomFloat, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { TunableChoices, Tunables } from '../../packages/hearsay/src/sim/index.ts'
-import type { VirtualNetwork, VirtualNetworkOptions } from '../../packages/hearsay/src/testing/index.ts'
-import type { SharedNodeOptions } from '../../packages/lab/src/experiments/cluster/node-cluster.ts'
+import type { VirtualNetwork, VirtualNetworkOptions, VirtualNodeOptions } from '../../packages/hearsay/src/testing/index.ts'
 
 /** The extreme values that a run may use for each setting. README.md explains which settings are excluded. */
 export const TUNABLES: TunableChoices = {
   'node.key': ['AAECAwQFBgcICQoLDA0ODw=='],
   'node.label': ['l'.repeat(255)],
   'node.compress': [false],
+  'node.accrual': [{}],
+  'network.loss': [0.01, 0.03],
   'network.serviceMs': [1, 2],
   'network.driftPpm': [1000, 50_000],
   'process.stallMs': [20, 200],
@@ -48,8 +49,8 @@ export function formatTunables(tunables: Tunables): string {
 }
 
 /** Returns the overridden options of the nodes. */
-export function nodeTunables(tunables: Tunables): SharedNodeOptions {
-  return { ...withPrefix<SharedNodeOptions>(tunables, 'node.'), swim: withPrefix(tunables, 'swim.') }
+export function nodeTunables(tunables: Tunables): VirtualNodeOptions {
+  return { ...withPrefix<VirtualNodeOptions>(tunables, 'node.'), swim: withPrefix(tunables, 'swim.') }
 }
 
 /** Returns the overridden options of the virtual network. */
