@@ -23,6 +23,7 @@ const MAY_HAVE_RUN: Readonly<Record<string, boolean>> = {
   ERR_TOO_MANY_HOPS: false,
   ERR_MEMBER_LOST: true,
   ERR_TIMEOUT: true,
+  ERR_NO_QUORUM: true,
   ERR_CLOSED: true,
   ERR_ABORTED: true,
 }

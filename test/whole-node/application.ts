@@ -55,6 +55,7 @@ export class Application {
       address,
       machine: net.indexOf(node),
       seeds,
+      firstSeeds: seeds,
       warnings: [],
       diskFaults: [],
       drainedAt: net.now,
@@ -87,8 +88,8 @@ export class Application {
     this.catalog.run().catch((error: unknown) => this.#onError('watch', error))
     for (const type of MEMBER_EVENTS) node.on(type, (member) => this.#onMemberEvent({ type, member, at: net.now }))
     node.on('quarantine', (member) => history.blames.push(`${name} quarantined ${JSON.stringify(member)}`))
-    node.on('warning', ({ code, message }) => {
-      if ((process.end?.how ?? 'leave') === 'leave') process.warnings.push({ code, message, at: net.now })
+    node.on('warning', ({ code, message, peer }) => {
+      if ((process.end?.how ?? 'leave') === 'leave') process.warnings.push({ code, message, peer, at: net.now })
     })
     node.on('event', ({ payload }) => process.userEvents.push({ id: idOf(payload), at: net.now }))
     node.on('query', (query) => {

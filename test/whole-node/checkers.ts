@@ -108,8 +108,7 @@ function* wrongMemberEvents({ processes }: History): Iterable<string> {
 
 function problemOf({ type, member }: MemberEvent, previous: MemberEvent | undefined): string | undefined {
   if (!NEXT_EVENTS[previous?.type ?? 'reap'].includes(type)) return `after ${previous?.type ?? 'no event'}`
-  // A node remembers nothing of a member that it has reaped, so it cannot recognize outdated gossip about it.
-  if (previous === undefined || previous.type === 'reap' || previous.member.instance !== member.instance)
+  if (previous === undefined || previous.member.instance !== member.instance)
     return undefined
   const change = Number(member.tags['version']) - Number(previous.member.tags['version'])
   if (change < 0) return 'with older tags than before'

@@ -13,7 +13,7 @@ import type { MailboxNode } from './mailbox.ts'
 import { HORIZON_MS, MINUTE, pick, type Plan, randomStream, uses } from './plan.ts'
 import { settingsOf } from './settings.ts'
 import { committed, type Holdings } from './state/ledger.ts'
-import { Timeline } from './timeline.ts'
+import { PROMPT_MS, Timeline } from './timeline.ts'
 import { networkTunables, stallProcesses } from './tunables.ts'
 
 /** A deliberate fault in every node, to show that a checker notices it. */
@@ -191,6 +191,7 @@ export class Cluster {
     const { startedAt } = this.history.roundAt(this.net.now)
     const farClocks = Math.abs(errorMs) >= HORIZON_MS ? 1 : 0
     this.net.jumpClock(victim.node, errorMs)
+    if (errorMs > 0) this.#interruptLease(victim.process)
     victim.state.clockErrorMs = errorMs
     ledger.hadSkew = true
     const skew = { from: this.net.now, to: Number.POSITIVE_INFINITY }
@@ -199,6 +200,7 @@ export class Cluster {
     if (farClocks > 0) for (const process of this.history.live) process.mayQuarantine = true
     return (current) => {
       this.net.jumpClock(current.node, -errorMs)
+      if (errorMs < 0) this.#interruptLease(current.process)
       current.state.clockErrorMs = 0
       skew.to = this.net.now
       this.#farClocks -= farClocks
@@ -300,7 +302,15 @@ export class Cluster {
       const voters = reached.filter(({ settledAt }) => settledAt !== undefined)
       const lost = missing.length + live.length - reached.length
       if (lost > 0 && lost >= voters.length) minorities.push({ process, from: this.net.now })
+      const relayed = reached.filter(({ machine }) => !this.links.isIntact(process.machine, machine)).length
+      const isFindingRelay = timeline.around(process, this.net.now, this.net.now, ['broken link']).some(({ from }) => from + PROMPT_MS > this.net.now)
+      if (isFindingRelay && lost + relayed >= voters.length - relayed) this.#interruptLease(process)
     }
+  }
+
+  #interruptLease(process: Process): void {
+    const from = this.net.now
+    if (this.#plan.hasQuorum === true) this.history.minorities.push({ process, from, to: from + 2 * PROMPT_MS })
   }
 
   async #start(

@@ -135,6 +135,8 @@ export interface LimitTrial {
 export interface Warning {
   readonly code: string
   readonly message: string
+  /** The address of the member that it is about. */
+  readonly peer?: string | undefined
   readonly at: number
 }
 
@@ -167,6 +169,8 @@ export interface Process extends Holder {
   readonly machine: number
   /** The processes in its seed file. */
   seeds: readonly Process[]
+  /** Those at its start. Without any, it may have formed a cluster of its own. */
+  readonly firstSeeds: readonly Process[]
   readonly warnings: Warning[]
   readonly diskFaults: DiskFault[]
   /** When its gossip queue was last seen empty. */
@@ -238,8 +242,8 @@ export class History {
   readonly limits: LimitTrial[] = []
   /** The events of the ring, the singleton and the cache. A client is a position in `processes`. */
   readonly sharding: Entry[] = []
-  /** The times at which a process could reach no more than half of the members. Each lasts until the round's recovery. */
-  readonly minorities: { readonly process: Process; readonly from: number }[] = []
+  /** The times in which a process may have lacked a majority. Without `to`, that lasts until the round's recovery. */
+  readonly minorities: { readonly process: Process; readonly from: number; readonly to?: number }[] = []
   readonly mail: Mail[] = []
   /** When the last process that had synced ended, if that has happened. */
   lostAllAt = -1

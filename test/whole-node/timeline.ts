@@ -35,6 +35,8 @@ const NEVER = Number.POSITIVE_INFINITY
 /** The causes for which a member may be taken for failed. */
 export const OUTAGES: readonly CauseKind[] = ['partition', 'pause', 'crash', 'verdict', 'heavy loss']
 
+export const ALL_CAUSES: readonly CauseKind[] = [...OUTAGES, 'delay', 'reset', 'broken link']
+
 /** What the timeline knows about one process. */
 interface Status {
   isPaused: boolean

@@ -1,6 +1,7 @@
 import { type Checker, type History, type Process, seconds, type Warning } from './history.ts'
-import { MINUTE } from './plan.ts'
+import { MINUTE, SECOND } from './plan.ts'
 import { hadDiskFault } from './state/disks.ts'
+import { ALL_CAUSES, type CauseKind, OUTAGES } from './timeline.ts'
 
 /** Returns whether a fault explains a warning or a finding. */
 type Excuse = (history: History, process: Process, warning: Warning) => boolean
@@ -12,23 +13,55 @@ export const WARNING_CHECKERS: readonly Checker[] = [
   { name: 'findings end with their cause', withinMs: 2 * MINUTE, violations: lastingFindings },
 ]
 
-const hadOutage: Excuse = ({ timeline }, process, { at }) => timeline.around(process, at, at).length > 0
+/** How long an attempt can take that began during a fault: the stream timeout. */
+const ATTEMPT_MS = 10 * SECOND
+
+/** Excuses a warning during some causes between the node and the member that it names, or else any member. */
+function during(kinds: readonly CauseKind[]): Excuse {
+  return ({ timeline }, process, { peer, at }) =>
+    timeline
+      .around(process, at - ATTEMPT_MS, at, kinds)
+      .some(({ a, b }) => peer === undefined || (a === process ? b : a).address === peer)
+}
+
+/** Some member was unreachable, not necessarily from this node. */
+const duringAnyOutage: Excuse = ({ timeline }, _, { at }) =>
+  timeline.causes.some(({ kind, from, to }) => OUTAGES.includes(kind) && from <= at && to >= at)
 const hadBadDisk: Excuse = (_, process, { at }) => hadDiskFault(process, at, at)
 const hasSmallMtu: Excuse = ({ plan }) => plan.mtu !== undefined
 const hasLostRights: Excuse = ({ processes }) =>
   processes.some(({ end, leave }) => end !== undefined && (leave?.unconfirmed.length ?? 1) > 0)
+const hadCorruption: Excuse = (history, _, { at }) => history.roundAt(at).faults.some(({ kind }) => kind === 'corruption')
+/** A write keeps the time of its writer's clock, and can arrive after that was corrected. */
+const hadSkew: Excuse = ({ skews }, _, { at }) => skews.some(({ from }) => from <= at)
 
 /** The warnings that a fault may cause. Any other warning is a failure. */
 const WARNINGS: Readonly<Record<string, Excuse>> = {
   // Other checkers judge the result of `leave()` and the quarantines.
   ERR_UNCONFIRMED: (_, { end }) => end !== undefined,
-  ERR_STORE_QUARANTINE: (history, { mayQuarantine }, { at }) => mayQuarantine || history.roundAt(at).recoveredAt !== undefined,
+  ERR_STORE_QUARANTINE: ({ ledger }) => ledger.writes.some(({ wasQuarantined }) => wasQuarantined),
   ERR_SNAPSHOT: hadBadDisk,
   ERR_DISK_FULL: hadBadDisk,
   ERR_FILE: hadBadDisk,
   ERR_PATH_MTU: hasSmallMtu,
-  ERR_RIGHTS_STRANDED: hasLostRights,
-  ERR_MEMBER_LOST: hadOutage,
+  ERR_CLOCK_SKEW: hadSkew,
+  ERR_UNKNOWN_MESSAGE: hadCorruption,
+  ERR_BAD_PACKET: hadCorruption,
+  ERR_WRONG_KEY: hadCorruption,
+  ERR_FOREIGN_LABEL: hadCorruption,
+  ERR_RIGHTS_STRANDED: (history, process, warning) => hasLostRights(history, process, warning) || during(OUTAGES)(history, process, { ...warning, peer: undefined }),
+  ERR_TRANSPORT_DOWN: during(ALL_CAUSES),
+  ERR_RELAYED: during(ALL_CAUSES),
+  ERR_MEMBER_LOST: during(OUTAGES),
+  ERR_UNPROVEN_MEMBERS: during(OUTAGES),
+  ERR_HANDOFF_TIMEOUT: duringAnyOutage,
+  ERR_NO_SEED: ({ timeline }, process, { at }) =>
+    process.firstSeeds.some(({ end }) => end !== undefined && end.at <= at) ||
+    timeline.around(process, at - ATTEMPT_MS, at, ALL_CAUSES).length > 0,
+  ERR_NAME_CONFLICT: ({ processes, timeline }, process, { at }) =>
+    processes.some(
+      (other) => other !== process && other.name === process.name && timeline.around(other, at, at).length > 0,
+    ),
 }
 
 /** The findings whose cause outlasts the faults of a round. */

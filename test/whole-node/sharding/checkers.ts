@@ -1,5 +1,6 @@
 import { SHARDING_CHECKERS } from '../../sharding/checkers.ts'
 import type { Disturbance, ShardingHistory } from '../../sharding/history.ts'
+import { entriesOf } from '../../support/history-file.ts'
 import type { Checker, History } from '../history.ts'
 import { MINUTE, SECOND } from '../plan.ts'
 import type { Cause } from '../timeline.ts'
@@ -8,6 +9,8 @@ import type { Cause } from '../timeline.ts'
 const SLACK_MS = 50
 /** The shortest pause after which a member may have been replaced. */
 const MIN_PAUSE_MS = 4 * SECOND
+/** The shortest pause that can end a lease. */
+const MIN_LEASE_PAUSE_MS = 1.5 * SECOND
 
 /** The checkers of the ring, the singleton and the cache, which also judge real processes. */
 export const SHARDING_RUN_CHECKERS: readonly Checker[] = SHARDING_CHECKERS.map(({ name, isEventual, violations }) => ({
@@ -22,22 +25,22 @@ function shardingHistory(history: History): ShardingHistory {
   const disturbances: Disturbance[] = [
     ...timeline.causes.map((cause) => {
       const { a, b, from, to } = cause
-      return { kind: kindOf(cause), from, to, clients: [processes.indexOf(a), processes.indexOf(b)] }
+      return { kind: kindOf(cause, plan.hasQuorum === true ? MIN_LEASE_PAUSE_MS : MIN_PAUSE_MS), from, to, clients: [processes.indexOf(a), processes.indexOf(b)] }
     }),
-    ...minorities.map(({ process, from }) => {
-      const to = history.roundAt(from).recoveredAt ?? never
+    ...minorities.map(({ process, from, to = history.roundAt(from).recoveredAt ?? never }) => {
       return { kind: 'minority' as const, from, to, clients: [processes.indexOf(process)] }
     }),
-    ...processes.map(({ startedAt: from, admittedAt: to = never }, client) => {
-      return { kind: 'separate cluster' as const, from, to, clients: [client] }
+    ...entriesOf(sharding, 'joined').flatMap(({ client, at: from }) => {
+      const to = processes[client]?.admittedAt ?? never
+      return to > from ? [{ kind: 'separate cluster' as const, from, to, clients: [client] }] : []
     }),
   ]
   const snapshots = live.flatMap(({ view }) => view?.sharding ?? [])
   return { entries: sharding, disturbances, snapshots, slackMs: SLACK_MS, isExclusive: plan.hasQuorum === true }
 }
 
-function kindOf({ kind, from, healedAt }: Cause): Disturbance['kind'] {
+function kindOf({ kind, from, healedAt }: Cause, minPauseMs: number): Disturbance['kind'] {
   if (kind === 'partition' || kind === 'verdict') return 'absence'
-  if (kind === 'pause') return healedAt - from >= MIN_PAUSE_MS ? 'pause' : 'delay'
+  if (kind === 'pause') return healedAt - from >= minPauseMs ? 'pause' : 'delay'
   return kind === 'broken link' ? 'delay' : kind
 }

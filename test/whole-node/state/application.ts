@@ -102,15 +102,16 @@ export class StateApplication {
     onReady()
   }
 
-  /** A replica that is ready has what a settled member had before this node started, if it has heard of that member. */
+  /** A replica that is ready has the writes of earlier rounds, if it or a member that it has met knows a holder of them. */
   #onReady(replica: Replica): void {
     const process = this.#process
     if (this.#node.isClosed) return
     const { ledger, live, timeline } = this.#history
-    const source = live.find((other) => other.settledAt !== undefined && timeline.haveMet(process, other))
-    if (source === undefined) return
-    const since = Math.min(process.startedAt, this.#history.roundAt(process.startedAt).startedAt) + 0.001
-    ledger.observeReady(process, replica.name, replica.read(), source, since, this.#net.now)
+    const known = [process, ...live.filter((other) => timeline.haveMet(process, other))]
+    if (known.some(({ firstSeeds, settledAt }) => firstSeeds.length === 0 && settledAt === undefined)) return
+    const source = live.find((other) => other.settledAt !== undefined && known.some((via) => timeline.haveMet(via, other)))
+    const since = this.#history.roundAt(process.startedAt).startedAt
+    if (source !== undefined) ledger.observeReady(process, replica.name, replica.read(), source, since, this.#net.now)
   }
 
   /** Does one random thing. */
