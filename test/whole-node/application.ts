@@ -152,15 +152,10 @@ export class Application {
   /** Does one random thing with each group of features. */
   act(random: () => number): void {
     const { plan } = this.#history
-    if (plan.workload === 'membership' && randomInt(random, 30) === 0) this.#changeTags()
     if (uses(plan, 'messages')) this.#communicate(random)
     if (uses(plan, 'all state')) this.state.act(random)
     this.sharding.act(random)
     if (uses(plan, 'mailbox') && randomInt(random, 3) === 0) this.mailbox.act(random)
-  }
-
-  #changeTags(): void {
-    this.#call('setTags', () => this.node.setTags({ version: String(++this.process.version) }))
   }
 
   #communicate(random: () => number): void {
@@ -168,7 +163,7 @@ export class Application {
     if (roll < 55) void this.publish(pick([...TOPICS, 'causal', BROADCASTS], random), pick([0, 0, 200, 3000], random))
     else if (roll < 65) this.#sendEvent(pick([0, 450], random))
     else if (roll < 70) this.#query(randomInt(random, 3) === 0 ? pick(this.node.members(), random).name : undefined)
-    else if (roll < 73) this.#changeTags()
+    else if (roll < 73) this.#call('setTags', () => this.node.setTags({ version: String(++this.process.version) }))
     else if (roll < 82) this.#call('register', () => this.catalog.act(random))
     else this.state.act(random)
   }

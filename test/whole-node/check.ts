@@ -2,15 +2,29 @@ import type { Check, CheckSize, Report } from '../verify/check.ts'
 import { reportTotals, seedCheck } from '../verify/seed-check.ts'
 import { replayedSeed } from '../support/seed.ts'
 import { CHECKERS } from './checkers.ts'
-import { FAULT_KINDS, type Fault, HOUR, MINUTE, planOf, SECOND } from './plan.ts'
+import { FAULT_KINDS, type Fault, HOUR, MINUTE, type Plan, planOf, SECOND } from './plan.ts'
 import { PLANTED_BUGS } from './planted-bugs.ts'
 import { type Outcome, runPlan } from './run.ts'
 import { shrink } from './shrink.ts'
+import { TUNABLES } from './tunables.ts'
 
 /** The number of failing seeds to shrink. */
 const MAX_SHRUNK = 2
 /** The limits that some partition must fall between: suspicion, gossip to the dead, retention, intents and reaping. */
 const LIMITS_MS = [0, 4 * SECOND, 30 * SECOND, MINUTE, 5 * MINUTE, 24 * HOUR, Number.POSITIVE_INFINITY]
+
+/** The kinds of clusters that some run must have. */
+const VARIANTS: Readonly<Record<string, (plan: Plan) => boolean>> = {
+  'with a small MTU': ({ mtu }) => mtu !== undefined,
+  'in strict mode': ({ isStrict }) => isStrict === true,
+  'with regions': ({ regions }) => regions > 1,
+  'with gauges': ({ hasGauges }) => hasGauges,
+  'with more than 32 members': ({ nodes }) => nodes > 32,
+  'with mixed settings': ({ hasMixedSettings }) => hasMixedSettings === true,
+  'with extreme settings': ({ tunables }) => tunables !== undefined,
+  'with requireQuorum': ({ hasQuorum }) => hasQuorum === true,
+  'with all features': ({ workload }) => workload === 'everything',
+}
 
 /** Returns the whole-node check with a number of seeds for its full size. */
 export function wholeNodeCheck(name: string, fullSeeds: number): Check {
@@ -19,19 +33,23 @@ export function wholeNodeCheck(name: string, fullSeeds: number): Check {
       name,
       title:
         'default nodes keep every documented guarantee under random faults, and each checker catches a planted bug',
-      seeds: { small: 4, full: fullSeeds },
-      isCheap: (seed) => planOf(seed).nodes <= 4 && planOf(seed).workload === 'messages',
+      seeds: { small: 24, full: fullSeeds },
+      isCheap: (seed) => isCheap(planOf(seed)),
       runSeed: (seed) => runPlan(planOf(seed)),
       worker: 'test/whole-node/seed-worker.js',
       async summarize(report, outcomes) {
         const failed = outcomes.filter(({ failure }) => failure !== undefined)
         for (const outcome of failed.slice(0, MAX_SHRUNK)) reportShrunk(report, await shrink(outcome))
-        if (replayedSeed() !== undefined) return
-        if (size === 'full') reportCoverage(report, outcomes)
+        if (replayedSeed() !== undefined || size === 'small') return
+        reportCoverage(report, outcomes)
         await catchPlantedBugs(report)
       },
     })
   return { ...create('small'), run: (size, report, signal) => create(size).run(size, report, signal) }
+}
+
+function isCheap({ nodes, faults, isStrict }: Plan): boolean {
+  return nodes <= 4 && isStrict !== true && faults.every(({ durationMs, isFastForwarded }) => isFastForwarded || durationMs < 3 * MINUTE)
 }
 
 function reportShrunk(report: Report, { plan, failure }: Outcome): void {
@@ -57,22 +75,10 @@ function reportCoverage(report: Report, outcomes: readonly Outcome[]): void {
     'day-long faults without fast-forwarding',
     applied.filter(({ durationMs, isFastForwarded }) => durationMs > 24 * HOUR && !isFastForwarded),
   )
-  expectSome(
-    'runs with a small MTU',
-    outcomes.filter(({ plan }) => plan.mtu !== undefined),
-  )
-  expectSome(
-    'runs in strict mode',
-    outcomes.filter(({ plan }) => plan.isStrict),
-  )
-  expectSome(
-    'runs with regions',
-    outcomes.filter(({ plan }) => plan.regions > 1),
-  )
-  expectSome(
-    'runs with gauges',
-    outcomes.filter(({ plan }) => plan.hasGauges),
-  )
+  for (const [name, matches] of Object.entries(VARIANTS))
+    expectSome(`runs ${name}`, outcomes.filter(({ plan }) => matches(plan)))
+  const varied = new Set(outcomes.flatMap(({ plan }) => Object.keys(plan.tunables ?? {})))
+  report.figure('extreme settings', varied.size, `of ${Object.keys(TUNABLES).length}`)
   reportTotals(report, outcomes, {
     deliveries: 'deliveries',
     lostGaps: 'lost gaps',
@@ -89,6 +95,9 @@ function reportCoverage(report: Report, outcomes: readonly Outcome[]): void {
     handoffs: 'keys handed over',
     singletonRuns: 'runs of a singleton',
     cacheReads: 'cache reads',
+    nestedRequests: 'nested ring requests',
+    nestedReads: 'nested cache reads',
+    acknowledgedMail: 'acknowledged mail',
     virtualDays: 'virtual days',
   })
   for (const { name, withinMs } of CHECKERS) {
@@ -105,9 +114,11 @@ async function catchPlantedBugs(report: Report): Promise<void> {
   }
   const caught = new Set<string>()
   for (const bug of PLANTED_BUGS) {
-    const { violations } = await runPlan(bug.plan, bug)
-    if (violations.some(({ checker }) => checker === bug.checker)) caught.add(bug.checker)
+    const isCaught = (await runPlan(bug.plan, bug)).violations.some(({ checker }) => checker === bug.checker)
+    report.expect(isCaught, `the checker "${bug.checker}" missed a planted bug`)
+    if (isCaught) caught.add(bug.checker)
   }
   for (const { name } of CHECKERS) report.expect(caught.has(name), `the checker "${name}" caught no planted bug`)
+  report.figure('planted bugs', PLANTED_BUGS.length)
   report.figure('checkers that caught their planted bug', caught.size, `of ${CHECKERS.length}`)
 }

@@ -306,7 +306,10 @@ function hasCause(history: History, { process, topic, overflow }: Subscription, 
   return [...new Set(messages.map((message) => message.process))].some((publisher) => {
     const { end, leave } = publisher
     if (end !== undefined && end.at <= gap.at) {
-      if (end.how !== 'leave' || timeline.between(process, publisher, end.at, leave?.at ?? gap.at).length > 0) return true
+      // A subscriber that started later hears of the publisher from the members that it has missed.
+      const missed = timeline.around(publisher, end.at, leave?.at ?? gap.at)
+      const isMissed = ({ a, b }: Cause): boolean => a === process || b === process || process.startedAt >= end.at
+      if (end.how !== 'leave' || missed.some(isMissed)) return true
     }
     const causes = timeline.between(process, publisher, 0, gap.at)
     return causes.some(({ from }) => {

@@ -21,9 +21,11 @@ export interface Sabotage {
   readonly options?: VirtualNodeOptions
   /** Changes the node's public API before the application uses it. */
   readonly tamper?: (node: HearsayNode, net: VirtualNetwork) => void
+  /** Changes the library's code for the length of a run, and returns a function that restores it. */
+  readonly patch?: () => () => void
 }
 
-/** A bug that one checker must catch, in a run that passes without the bug. */
+/** A bug that a checker must catch, in a run that passes without the bug. */
 export interface PlantedBug extends Sabotage {
   readonly checker: string
   readonly plan: Plan

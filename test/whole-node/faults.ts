@@ -31,6 +31,16 @@ export const INJECTORS: Readonly<Record<FaultKind, Injector>> = {
   corruption: (context) =>
     overload(context, ({ process }) => context.cluster.net.simulation.network.addCorruption(0.2, [process.machine])),
 
+  /** The member stays alive through its datagrams, but no relay can carry its connections. */
+  'blocked streams': (context) =>
+    overload(context, ({ node, process }) => {
+      const { net, history } = context.cluster
+      const undos = [net.drop('tcp', [node]), net.drop('tcp', undefined, [node]), history.timeline.impair('heavy loss', process.machine)]
+      return () => {
+        for (const undo of undos) undo()
+      }
+    }),
+
   /** The kill comes during the handover, or while the leave is announced. */
   async 'kill during leave'({ cluster, random, wait }) {
     let wasLeaving = false

@@ -17,7 +17,7 @@ const CHANGES_IN_PARTITIONS = ['start in a partition', 'leave in a partition', '
 const BAD_LINKS = ['packet loss', 'heavy loss', 'slow links'] as const
 const DISK_FAULTS = ['full disk', 'failing disk'] as const
 /** The faults that only a run without a workload has, because no other guarantee says what they allow. */
-const OVERLOADS = ['slow CPU', 'held packets', 'corruption'] as const
+const OVERLOADS = ['slow CPU', 'held packets', 'corruption', 'blocked streams'] as const
 
 /** The other faults of a run with messages. */
 const PROCESS_FAULTS = [
@@ -296,6 +296,12 @@ export function planWith(kind: FaultKind, seconds: number, changes: Partial<Plan
   const faults = [{ kind, round: 0, afterMs: SECOND, durationMs, isFastForwarded: durationMs > HOUR, seed: 1 }]
   const network = { nodes: 3, latencyMs: 1, mtu: undefined, isEncrypted: false, regions: 1 }
   return { seed: 1, ...network, workload: 'messages', hasGauges: false, faults, ...changes }
+}
+
+/** Returns a plan with one more fault in its first round. */
+export function withFault(plan: Plan, kind: FaultKind, afterMs: number, durationMs: number): Plan {
+  const fault = { kind, round: 0, afterMs, durationMs, isFastForwarded: false, seed: plan.faults.length + 1 }
+  return { ...plan, faults: [...plan.faults, fault] }
 }
 
 /** A quarter of these runs has only graceful faults, after which all stock must be sellable. */

@@ -1,17 +1,20 @@
 import type { EventEmitter } from 'node:events'
 import type { HearsayNode, TopicMessage } from '../../packages/hearsay/src/index.ts'
-import type { Catalog, CatalogApi, ServiceInstance } from '../../packages/hearsay/src/plugins/index.ts'
+import type { Catalog, CatalogApi, Mailbox, ServiceInstance } from '../../packages/hearsay/src/plugins/index.ts'
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import type { PlantedBug, Sabotage } from './cluster.ts'
 import type { Gap } from './history.ts'
-import { planWith, SECOND } from './plan.ts'
+import type { MailboxNode } from './mailbox.ts'
+import { type Plan, planWith, SECOND } from './plan.ts'
 import { SHARDING_BUGS } from './sharding/planted-bugs.ts'
 import { STATE_BUGS } from './state/planted-bugs.ts'
+import { wrap } from './wrap.ts'
 
 const SHORT_PARTITION = planWith('partition', 40)
 const LONG_PARTITION = planWith('partition', 100)
 const RESTART = planWith('graceful leave', 5)
 const LATE_SUBSCRIBER = planWith('late subscriber', 10)
+const MAIL: Plan = planWith('late subscriber', 10, { workload: 'everything', nodes: 2 })
 
 /** Members do not refute suspicions, so one that was declared failed never returns. */
 export const NO_REFUTATION: Sabotage = { options: { swim: { refute: false } } }
@@ -20,19 +23,19 @@ type Listener<T> = (value: T) => void
 type Wrapper<T> = (listener: Listener<T>) => Listener<T>
 
 /** Wraps each listener that is added for an event from now on. */
-function intercept<T>(target: object, type: string, wrap: Wrapper<T>): void {
+function intercept<T>(target: object, type: string, wrapper: Wrapper<T>): void {
   const emitter = target as EventEmitter
   const on = emitter.on.bind(emitter)
-  emitter.on = (added: string, listener: Listener<T>) => on(added, added === type ? wrap(listener) : listener)
+  emitter.on = (added: string, listener: Listener<T>) => on(added, added === type ? wrapper(listener) : listener)
 }
 
 /** Wraps the listeners of each topic that is opened from now on. */
-function interceptTopics<T>(node: HearsayNode, type: 'message' | 'gap', wrap: Wrapper<T>): void {
+function interceptTopics<T>(node: HearsayNode, type: 'message' | 'gap', wrapper: Wrapper<T>): void {
   const open = node.topic.bind(node) as (...args: unknown[]) => object
   Object.assign(node, {
     topic(...args: unknown[]) {
       const topic = open(...args)
-      intercept(topic, type, wrap)
+      intercept(topic, type, wrapper)
       return topic
     },
   })
@@ -58,6 +61,15 @@ function interceptWatches(node: HearsayNode, wrong: (results: readonly Instances
   }
 }
 
+/** Changes each mailbox that is opened from now on. */
+function wrapMailboxes(node: HearsayNode, change: (mailbox: Mailbox) => unknown): void {
+  wrap(node as MailboxNode, 'mailbox', async (open, name, options) => {
+    const mailbox = await open(name, options)
+    change(mailbox)
+    return mailbox
+  })
+}
+
 /** Passes on every fifth value twice. */
 function stutter<T>(listener: Listener<T>): Listener<T> {
   let count = 0
@@ -72,9 +84,21 @@ function delay(net: VirtualNetwork, ms: number, matches: (message: TopicMessage)
   return (listener) => (message) => (matches(message) ? net.setTimeout(() => listener(message), ms) : listener(message))
 }
 
-/** One bug for each checker. Each is a bad setting, or a wrapper that changes what the node does. */
+/** At least one bug for each checker. Each is a bad setting, or a wrapper that changes what the node does. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   { checker: 'member lists converge', plan: SHORT_PARTITION, tamper: (node) => Object.assign(node, { setTags() {} }) },
+  { checker: 'member lists converge', plan: planWith('partition', 40, { workload: 'membership' }), ...NO_REFUTATION },
+  {
+    checker: 'incarnations never decrease',
+    plan: SHORT_PARTITION,
+    tamper: (node) => wrap(node, 'members', (members) => members().map((member) => ({ ...member, incarnation: 0 }))),
+  },
+  { checker: 'gossip queues drain', plan: RESTART, tamper: (node) => wrap(node, 'stats', (stats) => ({ ...stats(), queues: { ...stats().queues, members: 1 } })) },
+  {
+    checker: 'only an unreachable member fails',
+    plan: planWith('broken link', 40),
+    options: { swim: { indirectChecks: 0, streamPing: false, gossipNodes: 0, notifySuspects: false, suspicionMult: 1 } },
+  },
   { checker: 'one member event per change', plan: RESTART, tamper: (node) => intercept(node, 'join', stutter) },
   {
     checker: 'only an unreachable member fails',
@@ -158,6 +182,21 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   ...STATE_BUGS,
   ...SHARDING_BUGS,
+  {
+    checker: 'accepted mail is never dropped',
+    plan: MAIL,
+    tamper: (node) => wrapMailboxes(node, (mailbox) => Object.assign(mailbox, { send: () => Promise.resolve({}) })),
+  },
+  {
+    checker: 'acknowledged mail does not return',
+    plan: MAIL,
+    tamper: (node) => wrapMailboxes(node, (mailbox) => Object.assign(mailbox, { ack: () => Promise.resolve() })),
+  },
+  {
+    checker: 'every warning has a cause',
+    plan: RESTART,
+    tamper: (node, net) => net.disk(node).fail(),
+  },
   {
     checker: 'no honest member is blamed',
     plan: SHORT_PARTITION,

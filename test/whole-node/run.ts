@@ -73,7 +73,9 @@ const OVERTIME_MS = 10 * MINUTE
 /** Runs a plan and judges its history. The same plan always gives the same outcome. */
 export async function runPlan(plan: Plan, sabotage: Sabotage = {}): Promise<Outcome> {
   const run = new Run(plan, sabotage)
+  const restore = sabotage.patch?.()
   await run.play()
+  restore?.()
   return run.outcome()
 }
 

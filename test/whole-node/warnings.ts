@@ -35,10 +35,14 @@ const hadCorruption: Excuse = (history, _, { at }) => history.roundAt(at).faults
 /** A write keeps the time of its writer's clock, and can arrive after that was corrected. */
 const hadSkew: Excuse = ({ skews }, _, { at }) => skews.some(({ from }) => from <= at)
 
+/** Some member still lists an earlier process with the same name. */
+const hasListedNamesake: Excuse = ({ processes, timeline }, process, { at }) =>
+  processes.some((other) => other !== process && other.name === process.name && timeline.around(other, at, at).length > 0)
+
 /** The warnings that a fault may cause. Any other warning is a failure. */
 const WARNINGS: Readonly<Record<string, Excuse>> = {
-  // Other checkers judge the result of `leave()` and the quarantines.
-  ERR_UNCONFIRMED: (_, { end }) => end !== undefined,
+  // Other checkers judge the result of `leave()` and the quarantines. A trial of limits closes the last replica.
+  ERR_UNCONFIRMED: (_, { end }, { message }) => end !== undefined || message.includes('"limits-'),
   ERR_STORE_QUARANTINE: ({ ledger }) => ledger.writes.some(({ wasQuarantined }) => wasQuarantined),
   ERR_SNAPSHOT: hadBadDisk,
   ERR_DISK_FULL: hadBadDisk,
@@ -46,6 +50,8 @@ const WARNINGS: Readonly<Record<string, Excuse>> = {
   ERR_PATH_MTU: hasSmallMtu,
   ERR_CLOCK_SKEW: hadSkew,
   ERR_UNKNOWN_MESSAGE: hadCorruption,
+  ERR_TRUNCATED: hadCorruption,
+  ERR_NOT_ENCRYPTED: hadCorruption,
   ERR_BAD_PACKET: hadCorruption,
   ERR_WRONG_KEY: hadCorruption,
   ERR_FOREIGN_LABEL: hadCorruption,
@@ -58,10 +64,8 @@ const WARNINGS: Readonly<Record<string, Excuse>> = {
   ERR_NO_SEED: ({ timeline }, process, { at }) =>
     process.firstSeeds.some(({ end }) => end !== undefined && end.at <= at) ||
     timeline.around(process, at - ATTEMPT_MS, at, ALL_CAUSES).length > 0,
-  ERR_NAME_CONFLICT: ({ processes, timeline }, process, { at }) =>
-    processes.some(
-      (other) => other !== process && other.name === process.name && timeline.around(other, at, at).length > 0,
-    ),
+  ERR_NAME_CONFLICT: hasListedNamesake,
+  ERR_JOIN_REFUSED: hasListedNamesake,
 }
 
 /** The findings whose cause outlasts the faults of a round. */

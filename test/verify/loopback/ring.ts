@@ -109,7 +109,7 @@ async function kill(cluster: LoopbackCluster, holder: Member, measure: Measure, 
 
 async function freeze(cluster: LoopbackCluster, holder: Member, measure: Measure): Promise<void> {
   const { observer } = cluster
-  await observer.disturb({ kind: 'absence' }, async () => {
+  await observer.disturb({ kind: 'pause' }, async () => {
     observer.record(holder.number, { type: 'paused' })
     const since = monotonicNow()
     holder.process.signal('SIGSTOP')

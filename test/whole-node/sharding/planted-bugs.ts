@@ -1,12 +1,17 @@
 import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
 import type { Ring, RingOptions } from '../../../packages/hearsay/src/plugins/index.ts'
+import { Ownership } from '../../../packages/hearsay/src/protocols/sharding/ownership.ts'
 import type { ShardingNode } from '../../sharding/workload.ts'
 import type { PlantedBug } from '../cluster.ts'
-import { planWith, SECOND } from '../plan.ts'
+import { planWith, SECOND, withFault } from '../plan.ts'
 import { wrap } from '../wrap.ts'
 
 const RESTART = planWith('graceful leave', 2, { workload: 'sharding' })
 const PARTITION = planWith('partition', 20, { workload: 'sharding' })
+const EXCLUSIVE = { workload: 'sharding', hasQuorum: true } as const
+const EXCLUSIVE_PARTITION = planWith('partition', 30, EXCLUSIVE)
+/** A member joins while another is alive, but cannot answer the ring. A relay hides a mere broken link. */
+const SILENT_OWNER = withFault(planWith('blocked streams', 50, { ...EXCLUSIVE, seed: 1 }), 'late joiner', 2 * SECOND, 0)
 
 type Task = Parameters<ShardingNode['singleton']>[1]
 
@@ -26,11 +31,32 @@ function changeRingOptions(node: HearsayNode, change: (options: RingOptions) => 
 
 /** Changes the task of each singleton that is started from now on. */
 function changeTasks(node: HearsayNode, change: (task: Task) => Task): void {
-  wrap(node as ShardingNode, 'singleton', (start, name, task) => start(name, change(task)))
+  wrap(node as ShardingNode, 'singleton', (start, name, task, options) => start(name, change(task), options))
 }
 
-/** One bug for each checker of the ring, the singleton and the cache. */
+/** As in hearsay 0.2.0, a member that has not answered within the handoff timeout is taken to have agreed. */
+function takeTimeoutForConsent(): () => void {
+  const { prototype } = Ownership
+  const original = Object.getOwnPropertyDescriptor(prototype, 'onTimer') as TypedPropertyDescriptor<() => void>
+  prototype.onTimer = function (this: Ownership): void {
+    original.value?.call(this)
+    for (const { peer, isOverdue } of this.awaited) if (isOverdue) this.onMemberGone(peer)
+  }
+  return () => Object.defineProperty(prototype, 'onTimer', original)
+}
+
+/** Drops `requireQuorum`, so that each side of a partition serves everything. */
+function ignoreQuorum(node: HearsayNode): void {
+  changeRingOptions(node, (options) => ({ ...options, requireQuorum: false }))
+  wrap(node as ShardingNode, 'singleton', (start, name, task) => start(name, task))
+}
+
+/** At least one bug for each checker of the ring, the singleton and the cache. */
 export const SHARDING_BUGS: readonly PlantedBug[] = [
+  { checker: 'one member serves a key', plan: SILENT_OWNER, patch: takeTimeoutForConsent },
+  { checker: 'state moves with its key', plan: SILENT_OWNER, patch: takeTimeoutForConsent },
+  { checker: 'one member serves a key', plan: EXCLUSIVE_PARTITION, tamper: ignoreQuorum },
+  { checker: 'singletons overlap only after an absence', plan: EXCLUSIVE_PARTITION, tamper: ignoreQuorum },
   {
     checker: 'requests settle by their deadline',
     plan: PARTITION,
@@ -58,7 +84,7 @@ export const SHARDING_BUGS: readonly PlantedBug[] = [
     tamper: (node) =>
       wrapRings(node, (ring, { handle }) =>
         wrap(ring, 'request', (request, key, value, options) => {
-          void handle?.(key, value, undefined as never)
+          void handle?.(key, value, { signal: new AbortController().signal } as never)
           return request(key, value, options)
         }),
       ),
@@ -105,7 +131,7 @@ export const SHARDING_BUGS: readonly PlantedBug[] = [
   },
   {
     checker: 'no stale fill',
-    plan: RESTART,
+    plan: PARTITION,
     tamper: (node) =>
       wrap(node as ShardingNode, 'cache', (open, name) => {
         const cache = open(name)

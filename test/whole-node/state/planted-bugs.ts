@@ -9,6 +9,7 @@ const CALM: Plan = { ...SHORT_JOBS, faults: [] }
 const GAUGES: Plan = { ...CALM, workload: 'mixed', hasGauges: true }
 const MIXED_JOBS: Plan = { ...SHORT_JOBS, workload: 'mixed' }
 const LIMITS = planWith('limits', 0, { ...STATE, workload: 'mixed' })
+const FULL_DISK = planWith('full disk', 10, STATE)
 
 /** Changes each store that is opened from now on. */
 function wrapStores(node: HearsayNode, change: (store: ReplicatedStore) => unknown): void {
@@ -75,6 +76,21 @@ export const STATE_BUGS: readonly PlantedBug[] = [
     checker: 'a reachable peer confirms everything',
     plan: MIXED_JOBS,
     tamper: (node) => wrap(node, 'leave', (leave) => leave({ timeoutMs: 1 })),
+  },
+  {
+    checker: 'unknown is never empty',
+    plan: planWith('paused holders', 30, { ...STATE, workload: 'mixed' }),
+    tamper: (node, net) =>
+      wrapStores(node, (store) => wrap(store, 'ready', (ready) => Promise.race([ready(), net.sleep(10 * SECOND)]))),
+  },
+  { checker: 'a failing disk is reported', plan: FULL_DISK, tamper: (node) => Object.assign(node, { findings: () => [] }) },
+  {
+    checker: 'findings end with their cause',
+    plan: FULL_DISK,
+    tamper: (node) => {
+      let latest = node.findings()
+      wrap(node, 'findings', (findings) => (latest = latest.length > 0 ? latest : findings()))
+    },
   },
   { checker: 'nothing is oversold', plan: SHORT_JOBS, tamper: (node) => fixSales(node, true) },
   { checker: 'all stock can be sold', plan: SHORT_JOBS, tamper: (node) => fixSales(node, false) },
