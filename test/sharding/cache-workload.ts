@@ -33,7 +33,10 @@ export class CacheWorkload {
     if (randomInt(random, 10) === 0) return this.#invalidate(hot, randomInt(random, 10))
     const key = randomInt(random, 3) === 0 ? hot : randomInt(random, KEYS.length)
     const isNested = this.#host.isNested === true && randomInt(random, 4) === 0
-    return this.#read(isNested ? (PAGES[key % TAGS] as number) : key, LOAD_MS[randomInt(random, LOAD_MS.length)] as number)
+    return this.#read(
+      isNested ? (PAGES[key % TAGS] as number) : key,
+      LOAD_MS[randomInt(random, LOAD_MS.length)] as number,
+    )
   }
 
   #wrap(key: number, loadMs: number): Promise<number> {

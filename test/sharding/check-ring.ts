@@ -54,7 +54,8 @@ function holdersOf({ entries }: ShardingHistory, key: number, start: number, end
     if (entry.type === 'serving' && entry.at < start) latest = entry.client
     if (entry.type === 'removed' && entry.at < start) holders.delete(entry.client)
   }
-  for (const { type, client, at } of entries) if ((type === 'killed' || type === 'left') && at < start) holders.delete(client)
+  for (const { type, client, at } of entries)
+    if ((type === 'killed' || type === 'left') && at < start) holders.delete(client)
   return latest === undefined ? holders : holders.add(latest)
 }
 
@@ -112,18 +113,20 @@ function* needlessErrors(history: ShardingHistory): Iterable<string> {
     const { code, at, client } = outcome
     // A handler passes its signal on, and the request of that handler is judged itself.
     if (code === 'ERR_ABORTED' && request.parent !== undefined) continue
+    if (code === 'ERR_EMPTY_RING' && !hadOwner(history, request.at, at)) continue
     const isHeldUp = (each: Request): boolean => hadFault(history, each, outcome)
     const isExplained =
       code === 'ERR_CLOSED'
         ? (leaves.get(client) ?? Number.POSITIVE_INFINITY) <= at
-        : code in MAY_HAVE_RUN && (isHeldUp(request) || requests.filter(({ parent }) => parent === request.id).some(isHeldUp))
+        : code in MAY_HAVE_RUN &&
+          (isHeldUp(request) || requests.filter(({ parent }) => parent === request.id).some(isHeldUp))
     if (!isExplained) yield `request ${request.id} for key ${request.key} failed with ${code} on ${where(outcome)}`
   }
 }
 
 /**
  * Returns whether a fault came between the caller and the owner of a key. A key that moves also waits for the other
- * members, each of which must confirm that it no longer has the key.
+ * members, each of which must confirm that it no longer has the key, and a lease needs a majority of them.
  */
 function hadFault(history: ShardingHistory, request: Request, rejection: Entry & { type: 'rejected' }): boolean {
   const { key, client, at } = request
@@ -132,10 +135,20 @@ function hadFault(history: ShardingHistory, request: Request, rejection: Entry &
   const owners = entriesOf(history.entries, 'started').filter(({ name }) => names.includes(name))
   const isMoving = holders.size !== 1 || names[0] !== names[1] || !owners.some((owner) => holders.has(owner.client))
   const parties = new Set([client, ...holders, ...owners.map((owner) => owner.client)])
-  const kinds = ['absence', 'pause', 'crash', 'heavy loss', 'minority', ...(rejection.code === 'ERR_MEMBER_LOST' ? (['reset'] as const) : [])] as const
+  const kinds = [
+    'absence',
+    'pause',
+    'crash',
+    'heavy loss',
+    'minority',
+    ...(rejection.code === 'ERR_MEMBER_LOST' ? (['reset'] as const) : []),
+  ] as const
+  const needsOthers = ({ kind }: Disturbance): boolean =>
+    isMoving || (kind === 'heavy loss' && history.isExclusive === true)
   return disturbancesIn(history, kinds, at, rejection.at).some(
     (each) =>
-      isAbout(each, key) && (isAmong(each, parties) || (isMoving && [...parties].some((party) => concerns(each, party)))),
+      isAbout(each, key) &&
+      (isAmong(each, parties) || (needsOthers(each) && [...parties].some((party) => concerns(each, party)))),
   )
 }
 
@@ -146,7 +159,9 @@ function* overlappingHandlers(history: ShardingHistory): Iterable<string> {
     if (entry.type === 'served') running = running.filter((run) => run.client !== entry.client || run.id !== entry.id)
     if (entry.type !== 'serving') continue
     for (const other of running.filter(({ key, client }) => key === entry.key && client !== entry.client)) {
-      const end = entriesOf(history.entries, 'served').find(({ id, client, at }) => id === other.id && client === other.client && at >= entry.at)
+      const end = entriesOf(history.entries, 'served').find(
+        ({ id, client, at }) => id === other.id && client === other.client && at >= entry.at,
+      )
       if (!mayOverlap(history, other, entry, end?.isAborted === true ? end.at : undefined, 0))
         yield `key ${entry.key} was served by ${where(entry)}, while the handler of ${where(other)} was running`
     }
@@ -171,17 +186,29 @@ function* wrongCounts(history: ShardingHistory): Iterable<string> {
   }
   for (const leave of entriesOf(history.entries, 'left')) {
     const calledAt = history.entries.find(({ type, client }) => type === 'leaving' && client === leave.client)?.at
-    const faults = disturbancesIn(history, ['absence', 'pause', 'crash', 'heavy loss', 'minority'], calledAt ?? leave.at, leave.at)
-    if (!leave.isConfirmed && !faults.some((each) => concerns(each, leave.client)) && hadSuccessor(history, leave))
+    const faults = disturbancesIn(
+      history,
+      ['absence', 'pause', 'crash', 'heavy loss', 'minority'],
+      calledAt ?? leave.at,
+      leave.at,
+    )
+    if (
+      !leave.isConfirmed &&
+      !faults.some((each) => concerns(each, leave.client)) &&
+      hadOwner(history, calledAt ?? leave.at, leave.at)
+    )
       yield `${where(leave)} left without handing its keys over`
   }
 }
 
-/** Returns whether another client had joined before a leave began, and was not leaving when it ended. */
-function hadSuccessor(history: ShardingHistory, { client, at }: Entry): boolean {
+/** Returns whether some client was a member throughout a time span, and had not begun to leave. */
+function hadOwner(history: ShardingHistory, start: number, end: number): boolean {
   const [leaves, kills] = [timesOf(history, 'leaving'), timesOf(history, 'killed')]
+  const isApart = (client: number): boolean =>
+    disturbancesIn(history, ['separate cluster'], start, end).some((each) => concerns(each, client))
   return [...timesOf(history, 'joined')].some(
-    ([other, joinedAt]) => joinedAt < (leaves.get(client) ?? at) && Math.min(leaves.get(other) ?? at + 1, kills.get(other) ?? at + 1) > at,
+    ([client, joinedAt]) =>
+      joinedAt < start && !isApart(client) && [leaves, kills].every((times) => (times.get(client) ?? end + 1) > end),
   )
 }
 
@@ -190,7 +217,9 @@ function mayHaveDiverged(history: ShardingHistory, key: number, start: number, e
   const holders = holdersOf(history, key, start, end)
   const isLost = (entry: Entry): boolean =>
     (entry.type === 'killed' || (entry.type === 'left' && !entry.isConfirmed)) &&
-    holders.has(entry.client) && entry.at >= start && entry.at <= end
+    holders.has(entry.client) &&
+    entry.at >= start &&
+    entry.at <= end
   return (
     history.entries.some(isLost) ||
     disturbancesIn(history, ['absence', 'pause', 'minority'], start, end).some((each) => isAmong(each, holders))

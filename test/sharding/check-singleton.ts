@@ -1,4 +1,13 @@
-import { CLEANUP_MS, concerns, disturbancesIn, type Entry, mayOverlap, type ShardingChecker, type ShardingHistory, where } from './history.ts'
+import {
+  CLEANUP_MS,
+  concerns,
+  disturbancesIn,
+  type Entry,
+  mayOverlap,
+  type ShardingChecker,
+  type ShardingHistory,
+  where,
+} from './history.ts'
 
 /** The checkers of the singleton. */
 export const SINGLETON_CHECKERS: readonly ShardingChecker[] = [
@@ -21,7 +30,9 @@ function* overlappingTasks(history: ShardingHistory): Iterable<string> {
     if (entry.type === 'task stopped' || entry.type === 'killed') running.delete(entry.client)
     if (entry.type !== 'task started') continue
     for (const other of running.values()) {
-      const abort = history.entries.find(({ type, client, at }) => type === 'task aborted' && client === other.client && at >= other.at)
+      const abort = history.entries.find(
+        ({ type, client, at }) => type === 'task aborted' && client === other.client && at >= other.at,
+      )
       if (other.client === entry.client || !mayOverlap(history, other, entry, abort?.at, CLEANUP_MS))
         yield `the task started on ${where(entry)}, while that of ${where(other)} was running`
     }
@@ -34,7 +45,12 @@ function* needlessAborts(history: ShardingHistory): Iterable<string> {
   for (const entry of history.entries) {
     if (entry.type === 'leaving') leaving.add(entry.client)
     if (entry.type !== 'task aborted' || leaving.has(entry.client)) continue
-    const kinds = ['absence', 'pause', 'minority', ...(history.isExclusive === true ? (['heavy loss'] as const) : [])] as const
+    const kinds = [
+      'absence',
+      'pause',
+      'minority',
+      ...(history.isExclusive === true ? (['heavy loss'] as const) : []),
+    ] as const
     if (!disturbancesIn(history, kinds, entry.at, entry.at).some((each) => concerns(each, entry.client)))
       yield `the task was aborted on ${where(entry)}`
   }

@@ -94,7 +94,11 @@ export class ShardingWorkload {
     const [key, isIdempotent] = [randomInt(random, keys), randomInt(random, 4) === 0]
     const workMs = WORK_MS[randomInt(random, WORK_MS.length)] as number
     // Pairs of keys call each other.
-    return this.#send(key, { workMs, ...(isNested && randomInt(random, 6) === 0 && { nextKey: key ^ 1 }) }, isIdempotent)
+    return this.#send(
+      key,
+      { workMs, ...(isNested && randomInt(random, 6) === 0 && { nextKey: key ^ 1 }) },
+      isIdempotent,
+    )
   }
 
   async #send(key: number, work: Omit<Increment, 'id'>, isIdempotent: boolean, parent?: Parent): Promise<void> {
@@ -102,7 +106,11 @@ export class ShardingWorkload {
     const id = client * IDS_PER_CLIENT + this.#requests++
     record({ type: 'requesting', id, key, isIdempotent, owner: this.#ownerOf(key), parent: parent?.id })
     try {
-      const options = { idempotent: isIdempotent, timeoutMs: REQUEST_TIMEOUT_MS, ...(parent && { signal: parent.signal }) }
+      const options = {
+        idempotent: isIdempotent,
+        timeoutMs: REQUEST_TIMEOUT_MS,
+        ...(parent && { signal: parent.signal }),
+      }
       record({ type: 'answered', id, count: await this.ring.request(String(key), { ...work, id }, options) })
     } catch (error) {
       const code = (error as { code?: string }).code ?? String(error)

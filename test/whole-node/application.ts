@@ -2,7 +2,16 @@ import { randomInt } from '../../packages/hearsay/src/base/rng.ts'
 import type { HearsayNode, TopicMessage } from '../../packages/hearsay/src/index.ts'
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { CatalogApplication } from './catalog.ts'
-import { BROADCASTS, type History, type MemberEvent, type Process, type Published, type SeenMember, type Subscription, type Track } from './history.ts'
+import {
+  BROADCASTS,
+  type History,
+  type MemberEvent,
+  type Process,
+  type Published,
+  type SeenMember,
+  type Subscription,
+  type Track,
+} from './history.ts'
 import { MailboxApplication } from './mailbox.ts'
 import { pick, uses } from './plan.ts'
 import { ShardingApplication } from './sharding/application.ts'

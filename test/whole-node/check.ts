@@ -49,7 +49,11 @@ export function wholeNodeCheck(name: string, fullSeeds: number): Check {
 }
 
 function isCheap({ nodes, faults, isStrict }: Plan): boolean {
-  return nodes <= 4 && isStrict !== true && faults.every(({ durationMs, isFastForwarded }) => isFastForwarded || durationMs < 3 * MINUTE)
+  return (
+    nodes <= 4 &&
+    isStrict !== true &&
+    faults.every(({ durationMs, isFastForwarded }) => isFastForwarded || durationMs < 3 * MINUTE)
+  )
 }
 
 function reportShrunk(report: Report, { plan, failure }: Outcome): void {
@@ -76,7 +80,10 @@ function reportCoverage(report: Report, outcomes: readonly Outcome[]): void {
     applied.filter(({ durationMs, isFastForwarded }) => durationMs > 24 * HOUR && !isFastForwarded),
   )
   for (const [name, matches] of Object.entries(VARIANTS))
-    expectSome(`runs ${name}`, outcomes.filter(({ plan }) => matches(plan)))
+    expectSome(
+      `runs ${name}`,
+      outcomes.filter(({ plan }) => matches(plan)),
+    )
   const varied = new Set(outcomes.flatMap(({ plan }) => Object.keys(plan.tunables ?? {})))
   report.figure('extreme settings', varied.size, `of ${Object.keys(TUNABLES).length}`)
   reportTotals(report, outcomes, {

@@ -108,8 +108,7 @@ function* wrongMemberEvents({ processes }: History): Iterable<string> {
 
 function problemOf({ type, member }: MemberEvent, previous: MemberEvent | undefined): string | undefined {
   if (!NEXT_EVENTS[previous?.type ?? 'reap'].includes(type)) return `after ${previous?.type ?? 'no event'}`
-  if (previous === undefined || previous.member.instance !== member.instance)
-    return undefined
+  if (previous === undefined || previous.member.instance !== member.instance) return undefined
   const change = Number(member.tags['version']) - Number(previous.member.tags['version'])
   if (change < 0) return 'with older tags than before'
   return type === 'update' && change === 0 ? 'without a change' : undefined
@@ -339,7 +338,12 @@ function* lateMessages({ subscriptions, published, timeline, rounds, live }: His
     for (const message of published.slice(subscription.firstId)) {
       if (message.topic !== topic || message.at < since || message.resolvedAt === undefined) continue
       const gapAt = reported.find((gap) => covers(gap, message))?.at ?? now
-      const arrivedAt = Math.min(arrivals.get(message) ?? now, gapAt, process.end?.at ?? now, message.process.end?.at ?? now)
+      const arrivedAt = Math.min(
+        arrivals.get(message) ?? now,
+        gapAt,
+        process.end?.at ?? now,
+        message.process.end?.at ?? now,
+      )
       if (arrivedAt <= message.at + PROMPT_MS) continue
       // A causal message also waits for the messages of other publishers.
       const kinds = [...OUTAGES, 'delay', 'broken link'] as const
@@ -351,10 +355,13 @@ function* lateMessages({ subscriptions, published, timeline, rounds, live }: His
       const endOf = ({ kind, from, healedAt, to }: Cause): number => {
         if (kind === 'broken link') return from + 2 * PROMPT_MS
         if (kind === 'crash') return to + RETENTION_MS
-        return kind === 'partition' || kind === 'pause' ? healedAt + PROMPT_MS : Math.max(to, healedAt + RETRANSMISSION_MS)
+        return kind === 'partition' || kind === 'pause'
+          ? healedAt + PROMPT_MS
+          : Math.max(to, healedAt + RETRANSMISSION_MS)
       }
       const dueAt = endOfOutage(causes, message.at + PROMPT_MS, endOf)
-      if (arrivedAt > dueAt) yield `${subscriber(subscription)} got ${label(message)} ${seconds(arrivedAt - dueAt)} late`
+      if (arrivedAt > dueAt)
+        yield `${subscriber(subscription)} got ${label(message)} ${seconds(arrivedAt - dueAt)} late`
     }
   }
 }

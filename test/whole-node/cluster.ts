@@ -144,7 +144,13 @@ export class Cluster {
     const at = process.end?.at ?? this.net.now
     const backup = { disk: this.net.disk(node), holdings: committed(process, lastWritableAt(process, at)), at }
     const defaults = { backup, ...(!hasSeeds && { seeds: 'snapshot' as const }) }
-    return this.#start(node.name, random, { ...defaults, ...start }, (options) => this.net.restart(node, options), process)
+    return this.#start(
+      node.name,
+      random,
+      { ...defaults, ...start },
+      (options) => this.net.restart(node, options),
+      process,
+    )
   }
 
   /** Returns a rule that drops the packets between some machines and the rest. Each new machine gets a random side. */
@@ -218,7 +224,9 @@ export class Cluster {
   /** Replaces an ended node with one that has an empty disk. */
   replace({ node }: Application, keep: 'name' | 'address' | 'nothing', random: () => number): Promise<Application> {
     const name = keep === 'name' ? node.name : this.#name()
-    return this.#start(name, random, {}, (options) => this.net.replace(node, { ...options, keepAddress: keep === 'address' }))
+    return this.#start(name, random, {}, (options) =>
+      this.net.replace(node, { ...options, keepAddress: keep === 'address' }),
+    )
   }
 
   /** Ends a node. The promise resolves when its process has exited. */
@@ -262,7 +270,10 @@ export class Cluster {
       if (this.#seedless.has(application)) continue
       const kept = application.process.seeds.filter((seed) => seed.end === undefined && !seedless.includes(seed))
       const oldest = (live.find((each) => !this.#seedless.has(each)) as Application).process
-      application.process.seeds = [...(kept.length > 0 || oldest === application.process ? kept : [oldest]), ...seedless]
+      application.process.seeds = [
+        ...(kept.length > 0 || oldest === application.process ? kept : [oldest]),
+        ...seedless,
+      ]
       writeSeeds(this.net.disk(application.node), application.node.name, application.process.seeds)
     }
   }
@@ -273,13 +284,18 @@ export class Cluster {
     const isGone = ({ end, leave }: Process): boolean =>
       end !== undefined && end.at >= startedAt && (leave?.unconfirmed.some(({ kind }) => kind === 'vote') ?? true)
     if (this.#plan.hasQuorum !== true || !this.history.processes.some(isGone)) return
-    const advised = this.running.find(({ node }) => node.findings().some(({ advice }) => advice.includes('forgetMissing')))
+    const advised = this.running.find(({ node }) =>
+      node.findings().some(({ advice }) => advice.includes('forgetMissing')),
+    )
     advised?.node.partition?.forgetMissing()
   }
 
   #recordPause(applications: readonly Application[], isPaused: boolean): void {
     for (const { sharding } of applications) sharding.setPaused(isPaused)
-    this.history.timeline.setPaused(applications.map(({ process }) => process), isPaused)
+    this.history.timeline.setPaused(
+      applications.map(({ process }) => process),
+      isPaused,
+    )
     this.#onChange()
   }
 
@@ -299,13 +315,17 @@ export class Cluster {
         end.at >= round.startedAt &&
         (end.how !== 'leave' || leave?.unconfirmed.some(({ kind }) => kind === 'vote') === true),
     )
-    for (const process of processes.filter(({ end, leave }) => (end?.how ?? 'leave') === 'leave' && leave === undefined)) {
+    for (const process of processes.filter(
+      ({ end, leave }) => (end?.how ?? 'leave') === 'leave' && leave === undefined,
+    )) {
       const reached = live.filter((other) => timeline.isConnected(process, other))
       const voters = reached.filter(({ settledAt }) => settledAt !== undefined)
       const lost = missing.length + live.length - reached.length
       if (lost > 0 && lost >= voters.length) minorities.push({ process, from: this.net.now })
       const relayed = reached.filter(({ machine }) => !this.links.isIntact(process.machine, machine)).length
-      const isFindingRelay = timeline.around(process, this.net.now, this.net.now, ['broken link']).some(({ from }) => from + PROMPT_MS > this.net.now)
+      const isFindingRelay = timeline
+        .around(process, this.net.now, this.net.now, ['broken link'])
+        .some(({ from }) => from + PROMPT_MS > this.net.now)
       if (isFindingRelay && lost + relayed >= voters.length - relayed) this.#interruptLease(process)
     }
   }
@@ -318,7 +338,11 @@ export class Cluster {
   async #start(
     name: string,
     random: () => number,
-    { seeds: given = sampleItems(this.live, pick([1, SEED_COUNT], random), random), backup, clockErrorMs = 0 }: StartOptions,
+    {
+      seeds: given = sampleItems(this.live, pick([1, SEED_COUNT], random), random),
+      backup,
+      clockErrorMs = 0,
+    }: StartOptions,
     create: (options: VirtualNodeOptions) => Promise<HearsayNode>,
     predecessor?: Process,
   ): Promise<Application> {

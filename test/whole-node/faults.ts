@@ -35,7 +35,11 @@ export const INJECTORS: Readonly<Record<FaultKind, Injector>> = {
   'blocked streams': (context) =>
     overload(context, ({ node, process }) => {
       const { net, history } = context.cluster
-      const undos = [net.drop('tcp', [node]), net.drop('tcp', undefined, [node]), history.timeline.impair('heavy loss', process.machine)]
+      const undos = [
+        net.drop('tcp', [node]),
+        net.drop('tcp', undefined, [node]),
+        history.timeline.impair('heavy loss', process.machine),
+      ]
       return () => {
         for (const undo of undos) undo()
       }
@@ -141,7 +145,10 @@ export const INJECTORS: Readonly<Record<FaultKind, Injector>> = {
     }),
 }
 
-function overload({ cluster, random, wait }: FaultContext, apply: (victim: Application) => () => void): Promise<boolean> {
+function overload(
+  { cluster, random, wait }: FaultContext,
+  apply: (victim: Application) => () => void,
+): Promise<boolean> {
   return cluster.withVictims(1, random, async (victims) => {
     const undo = apply(victims[0] as Application)
     await wait()

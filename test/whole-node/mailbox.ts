@@ -97,13 +97,15 @@ function* droppedMail(history: History): Iterable<string> {
     const statuses = new Set(live.map(({ view }) => view?.mail?.[i]))
     if (statuses.size > 1) yield `message ${id} has the statuses [${[...statuses].join()}]`
     const losses = (since: number): number =>
-      processes.filter(
-        ({ end, leave }) =>
-          end !== undefined &&
-          (leave?.at ?? end.at) >= since &&
-          end.at <= (history.roundAt(since).recoveredAt ?? end.at) &&
-          (leave?.unconfirmed.some(({ name }) => name === 'mailbox:mail') ?? true),
-      ).reduce((sum, { leave }) => sum + (leave === undefined ? 1 : 2), 0)
+      processes
+        .filter(
+          ({ end, leave }) =>
+            end !== undefined &&
+            (leave?.at ?? end.at) >= since &&
+            end.at <= (history.roundAt(since).recoveredAt ?? end.at) &&
+            (leave?.unconfirmed.some(({ name }) => name === 'mailbox:mail') ?? true),
+        )
+        .reduce((sum, { leave }) => sum + (leave === undefined ? 1 : 2), 0)
     if (history.lostAllAt >= sentAt) continue
     if (isAccepted && statuses.has(undefined) && losses(sentAt) < 2)
       yield `message ${id}, sent at ${seconds(sentAt)}, is gone`

@@ -56,7 +56,11 @@ export type NetworkFaultKind = Exclude<
   (typeof ABSENCES | typeof PARTIAL_PARTITIONS | typeof CHANGES_IN_PARTITIONS | typeof BAD_LINKS)[number],
   'pause'
 >
-export type FaultKind = (typeof PROCESS_FAULTS | typeof DISK_FAULTS | typeof OVERLOADS)[number] | 'pause' | NetworkFaultKind | StateFaultKind
+export type FaultKind =
+  | (typeof PROCESS_FAULTS | typeof DISK_FAULTS | typeof OVERLOADS)[number]
+  | 'pause'
+  | NetworkFaultKind
+  | StateFaultKind
 
 /** The faults that a round can contain. */
 export const FAULT_KINDS: readonly FaultKind[] = [...MESSAGE_FAULTS, ...OVERLOADS, ...STATE_FAULTS, ...SCENARIOS]
@@ -332,7 +336,15 @@ function shardingPlanOf(seed: number, random: () => number): Plan {
       return faultOf(pick(kinds, random), round, isLong ? LONG_MS : SHORT_MS.slice(0, 7), random)
     })
   })
-  return { seed, nodes, ...networkOf(random), workload: 'sharding', hasQuorum, regions: pick([1, 1, 2], random), faults }
+  return {
+    seed,
+    nodes,
+    ...networkOf(random),
+    workload: 'sharding',
+    hasQuorum,
+    regions: pick([1, 1, 2], random),
+    faults,
+  }
 }
 
 function stateRoundOf(round: number, isGraceful: boolean, random: () => number): Fault[] {
@@ -350,7 +362,10 @@ function stateRoundOf(round: number, isGraceful: boolean, random: () => number):
 
 function roundOf(round: number, nodes: number, random: () => number): Fault[] {
   return Array.from({ length: pick([1, 1, 2, 2, 3], random) }, (_, i) => {
-    const kind = pick(i === 0 ? pick([ABSENCES, ABSENCES, PARTIAL_PARTITIONS, MESSAGE_FAULTS, MESSAGE_FAULTS], random) : MESSAGE_FAULTS, random)
+    const kind = pick(
+      i === 0 ? pick([ABSENCES, ABSENCES, PARTIAL_PARTITIONS, MESSAGE_FAULTS, MESSAGE_FAULTS], random) : MESSAGE_FAULTS,
+      random,
+    )
     const isLong = i === 0 && LONG_KINDS.has(kind) && randomInt(random, 3) === 0
     const durationMs = Math.round(pick(isLong ? LONG_MS : SHORT_MS, random) * (0.92 + 0.16 * randomFloat(random)))
     const afterMs = randomInt(random, i === 0 ? 3 * SECOND : 30 * SECOND)

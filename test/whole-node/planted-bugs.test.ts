@@ -9,7 +9,8 @@ describe('the planted bugs of the whole-node simulation', () => {
   })
 
   it('have runs that pass without them', async () => {
-    for (const plan of new Set(PLANTED_BUGS.map((bug) => bug.plan))) expect((await runPlan(plan)).failure).toBeUndefined()
+    for (const plan of new Set(PLANTED_BUGS.map((bug) => bug.plan)))
+      expect((await runPlan(plan)).failure).toBeUndefined()
   })
 
   it.each(PLANTED_BUGS)('are caught by $checker', async (bug) => {

@@ -93,11 +93,17 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     plan: SHORT_PARTITION,
     tamper: (node) => wrap(node, 'members', (members) => members().map((member) => ({ ...member, incarnation: 0 }))),
   },
-  { checker: 'gossip queues drain', plan: RESTART, tamper: (node) => wrap(node, 'stats', (stats) => ({ ...stats(), queues: { ...stats().queues, members: 1 } })) },
+  {
+    checker: 'gossip queues drain',
+    plan: RESTART,
+    tamper: (node) => wrap(node, 'stats', (stats) => ({ ...stats(), queues: { ...stats().queues, members: 1 } })),
+  },
   {
     checker: 'only an unreachable member fails',
     plan: planWith('broken link', 40),
-    options: { swim: { indirectChecks: 0, streamPing: false, gossipNodes: 0, notifySuspects: false, suspicionMult: 1 } },
+    options: {
+      swim: { indirectChecks: 0, streamPing: false, gossipNodes: 0, notifySuspects: false, suspicionMult: 1 },
+    },
   },
   { checker: 'one member event per change', plan: RESTART, tamper: (node) => intercept(node, 'join', stutter) },
   {

@@ -191,7 +191,9 @@ class Run {
     await this.#judge(round.healedAt)
     if (this.#violations.length > 0) return
     round.recoveredAt = net.now
-    const hadBadDisk = this.#history.live.some(({ diskFaults }) => diskFaults.some(({ from }) => from >= round.startedAt))
+    const hadBadDisk = this.#history.live.some(({ diskFaults }) =>
+      diskFaults.some(({ from }) => from >= round.startedAt),
+    )
     if (hadBadDisk || (uses(this.#plan, 'sharding') && faults.length > 0)) await this.#playCalm(random)
     await this.#emptyQuarantines(random)
     this.#history.ledger.settle(net.now)
@@ -296,7 +298,8 @@ class Run {
         const text = this.#firstViolation(checker)
         if (text === undefined) continue
         const { name, withinMs = 0 } = checker
-        if (this.#plan.tunables === undefined) this.#recoveryMs[name] = Math.max(this.#recoveryMs[name] ?? 0, net.now - healedAt + INSPECTION_MS)
+        if (this.#plan.tunables === undefined)
+          this.#recoveryMs[name] = Math.max(this.#recoveryMs[name] ?? 0, net.now - healedAt + INSPECTION_MS)
         if (net.now - healedAt < (this.#plan.tunables === undefined ? withinMs : EXTREME_MS)) isRecovered = false
         else if (waiting.delete(checker)) this.#violations.push({ checker: name, text })
       }

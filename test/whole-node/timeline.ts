@@ -4,7 +4,7 @@ import { SECOND } from './plan.ts'
 /**
  * Why two processes may not have been able to work together.
  *
- * - `'partition'`: no link and no third member connected them, or neither had a way to find the other.
+ * - `'partition'`: no link and no route through other members connected them, or neither had a way to find the other.
  * - `'pause'` and `'crash'`: that happened to `a`.
  * - `'verdict'`: `b` declared `a` failed, because some member could not reach `a`.
  * - `'heavy loss'`: a fifth or more of their packets were lost.
@@ -30,6 +30,7 @@ export interface Cause {
 export const PROMPT_MS: number = 3 * SECOND
 /** That, and as much again for the handoffs that follow. */
 const AFTERMATH_MS = 2 * PROMPT_MS
+const MAX_RELAYS = 3
 const NEVER = Number.POSITIVE_INFINITY
 
 /** The causes for which a member may be taken for failed. */
@@ -200,9 +201,16 @@ export class Timeline {
   }
 
   #hasPath(a: Process, b: Process): boolean {
-    const relays = (relay: Process): boolean =>
-      this.#isServing(relay) && [a, b].every((end) => this.#isIntact(relay, end) && this.haveMet(relay, end))
-    return this.#isIntact(a, b) || this.#present.some(relays)
+    if (this.#isIntact(a, b)) return true
+    const isLinked = (one: Process, other: Process): boolean => this.#isIntact(one, other) && this.haveMet(one, other)
+    const relays = this.#present.filter((relay) => this.#isServing(relay))
+    let reached = [a]
+    for (let hops = 0; hops < MAX_RELAYS; hops++) {
+      const previous = reached
+      reached = relays.filter((relay) => previous.some((from) => isLinked(from, relay)))
+      if (reached.some((relay) => isLinked(relay, b))) return true
+    }
+    return false
   }
 
   /** A newcomer finds a member through a seed that it can reach directly, or through a member that both have met. */

@@ -34,7 +34,8 @@ describe('tunables', () => {
 
   it('each change the trace, for every value', async () => {
     const usual = new Map<Plan, string>()
-    const hashOf = async (plan: Plan, tunables: Tunables): Promise<string> => (await runPlan({ ...plan, tunables })).traceHash
+    const hashOf = async (plan: Plan, tunables: Tunables): Promise<string> =>
+      (await runPlan({ ...plan, tunables })).traceHash
     const hasEffect = async (tunables: Tunables): Promise<boolean> => {
       for (const plan of PLANS) {
         if (!usual.has(plan)) usual.set(plan, await hashOf(plan, {}))
@@ -51,7 +52,10 @@ describe('tunables', () => {
 
   it('are listed in the failure message', async () => {
     const tunables = { 'swim.nacks': false, 'network.duplication': 1 }
-    const { failure } = await runPlan({ ...BASE, nodes: 3, tunables }, { tamper: (node) => void node.once('fail', () => void node.close()) })
+    const { failure } = await runPlan(
+      { ...BASE, nodes: 3, tunables },
+      { tamper: (node) => void node.once('fail', () => void node.close()) },
+    )
     expect(failure).toMatch(/\ntunables: swim\.nacks=false network\.duplication=1$/)
   })
 })

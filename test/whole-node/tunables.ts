@@ -1,6 +1,10 @@
 import { namedSeed, randomFloat, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { TunableChoices, Tunables } from '../../packages/hearsay/src/sim/index.ts'
-import type { VirtualNetwork, VirtualNetworkOptions, VirtualNodeOptions } from '../../packages/hearsay/src/testing/index.ts'
+import type {
+  VirtualNetwork,
+  VirtualNetworkOptions,
+  VirtualNodeOptions,
+} from '../../packages/hearsay/src/testing/index.ts'
 
 /** The extreme values that a run may use for each setting. README.md explains which settings are excluded. */
 export const TUNABLES: TunableChoices = {

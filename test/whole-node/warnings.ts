@@ -27,17 +27,25 @@ function during(kinds: readonly CauseKind[]): Excuse {
 /** Some member was unreachable, not necessarily from this node. */
 const duringAnyOutage: Excuse = ({ timeline }, _, { at }) =>
   timeline.causes.some(({ kind, from, to }) => OUTAGES.includes(kind) && from <= at && to >= at)
+/** For the warnings that sum up a minute of dropped traffic. */
+const hadOutageInLastMinute: Excuse = ({ timeline }, process, { at }) =>
+  timeline.around(process, at - MINUTE, at).length > 0
+const hasDuplication: Excuse = ({ plan }) => plan.tunables?.['network.duplication'] !== undefined
 const hadBadDisk: Excuse = (_, process, { at }) => hadDiskFault(process, at, at)
 const hasSmallMtu: Excuse = ({ plan }) => plan.mtu !== undefined
 const hasLostRights: Excuse = ({ processes }) =>
   processes.some(({ end, leave }) => end !== undefined && (leave?.unconfirmed.length ?? 1) > 0)
-const hadCorruption: Excuse = (history, _, { at }) => history.roundAt(at).faults.some(({ kind }) => kind === 'corruption')
+/** A damaged packet can be refused with any code. */
+const isAboutCorruption: Excuse = (history, _, { message, at }) =>
+  message.includes('dropped') && history.roundAt(at).faults.some(({ kind }) => kind === 'corruption')
 /** A write keeps the time of its writer's clock, and can arrive after that was corrected. */
 const hadSkew: Excuse = ({ skews }, _, { at }) => skews.some(({ from }) => from <= at)
 
 /** Some member still lists an earlier process with the same name. */
 const hasListedNamesake: Excuse = ({ processes, timeline }, process, { at }) =>
-  processes.some((other) => other !== process && other.name === process.name && timeline.around(other, at, at).length > 0)
+  processes.some(
+    (other) => other !== process && other.name === process.name && timeline.around(other, at, at).length > 0,
+  )
 
 /** The warnings that a fault may cause. Any other warning is a failure. */
 const WARNINGS: Readonly<Record<string, Excuse>> = {
@@ -49,16 +57,15 @@ const WARNINGS: Readonly<Record<string, Excuse>> = {
   ERR_FILE: hadBadDisk,
   ERR_PATH_MTU: hasSmallMtu,
   ERR_CLOCK_SKEW: hadSkew,
-  ERR_UNKNOWN_MESSAGE: hadCorruption,
-  ERR_TRUNCATED: hadCorruption,
-  ERR_NOT_ENCRYPTED: hadCorruption,
-  ERR_BAD_PACKET: hadCorruption,
-  ERR_WRONG_KEY: hadCorruption,
-  ERR_FOREIGN_LABEL: hadCorruption,
-  ERR_RIGHTS_STRANDED: (history, process, warning) => hasLostRights(history, process, warning) || during(OUTAGES)(history, process, { ...warning, peer: undefined }),
+  ERR_RIGHTS_STRANDED: (history, process, warning) =>
+    hasLostRights(history, process, warning) || during(OUTAGES)(history, process, { ...warning, peer: undefined }),
   ERR_TRANSPORT_DOWN: during(ALL_CAUSES),
   ERR_RELAYED: during(ALL_CAUSES),
-  ERR_MEMBER_LOST: during(OUTAGES),
+  ERR_MEMBER_LOST: duringAnyOutage,
+  ERR_UNREACHABLE: hadOutageInLastMinute,
+  ERR_NOT_A_MEMBER: hadOutageInLastMinute,
+  ERR_UNKNOWN_SENDER: hadOutageInLastMinute,
+  ERR_REPLAYED: hasDuplication,
   ERR_UNPROVEN_MEMBERS: during(OUTAGES),
   ERR_HANDOFF_TIMEOUT: duringAnyOutage,
   ERR_NO_SEED: ({ timeline }, process, { at }) =>
@@ -70,6 +77,7 @@ const WARNINGS: Readonly<Record<string, Excuse>> = {
 
 /** The findings whose cause outlasts the faults of a round. */
 const FINDINGS: Readonly<Record<string, Excuse>> = {
+  ERR_REPLAYED: hasDuplication,
   ERR_PATH_MTU: hasSmallMtu,
   ERR_RIGHTS_STRANDED: hasLostRights,
   ERR_STORE_QUARANTINE: (_, { view }) =>
@@ -79,7 +87,7 @@ const FINDINGS: Readonly<Record<string, Excuse>> = {
 function* needlessWarnings(history: History): Iterable<string> {
   for (const process of history.processes) {
     for (const warning of process.warnings) {
-      if (WARNINGS[warning.code]?.(history, process, warning) !== true)
+      if (![WARNINGS[warning.code], isAboutCorruption].some((excuse) => excuse?.(history, process, warning)))
         yield `${process.name} warned at ${seconds(warning.at)}: ${warning.code} ${warning.message}`
     }
   }

@@ -25,7 +25,12 @@ function shardingHistory(history: History): ShardingHistory {
   const disturbances: Disturbance[] = [
     ...timeline.causes.map((cause) => {
       const { a, b, from, to } = cause
-      return { kind: kindOf(cause, plan.hasQuorum === true ? MIN_LEASE_PAUSE_MS : MIN_PAUSE_MS), from, to, clients: [processes.indexOf(a), processes.indexOf(b)] }
+      return {
+        kind: kindOf(cause, plan.hasQuorum === true ? MIN_LEASE_PAUSE_MS : MIN_PAUSE_MS),
+        from,
+        to,
+        clients: [processes.indexOf(a), processes.indexOf(b)],
+      }
     }),
     ...minorities.map(({ process, from, to = history.roundAt(from).recoveredAt ?? never }) => {
       return { kind: 'minority' as const, from, to, clients: [processes.indexOf(process)] }

@@ -109,7 +109,9 @@ export class StateApplication {
     const { ledger, live, timeline } = this.#history
     const known = [process, ...live.filter((other) => timeline.haveMet(process, other))]
     if (known.some(({ firstSeeds, settledAt }) => firstSeeds.length === 0 && settledAt === undefined)) return
-    const source = live.find((other) => other.settledAt !== undefined && known.some((via) => timeline.haveMet(via, other)))
+    const source = live.find(
+      (other) => other.settledAt !== undefined && known.some((via) => timeline.haveMet(via, other)),
+    )
     const since = this.#history.roundAt(process.startedAt).startedAt
     if (source !== undefined) ledger.observeReady(process, replica.name, replica.read(), source, since, this.#net.now)
   }

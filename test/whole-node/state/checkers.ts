@@ -135,7 +135,8 @@ function* needlessDoubts(history: History): Iterable<string> {
       (peer) =>
         peer !== process && (peer.settledAt ?? at) <= startedAt && wasAvailable(history, process, peer, startedAt, at),
     )
-    if (hasPeer && runsUntil(process, at)) yield `a write for two replicas on ${process.name} timed out at ${seconds(at)}`
+    if (hasPeer && runsUntil(process, at))
+      yield `a write for two replicas on ${process.name} timed out at ${seconds(at)}`
   }
 }
 
@@ -203,7 +204,10 @@ function* wrongFetches(history: History): Iterable<string> {
   }
   for (const { process, holders, startedAt, result } of history.fetches) {
     if (result === undefined || result.is === 'intact') continue
-    if (result.is === 'damaged' || holders.some((holder) => wasAvailable(history, process, holder, startedAt, result.at)))
+    if (
+      result.is === 'damaged' ||
+      holders.some((holder) => wasAvailable(history, process, holder, startedAt, result.at))
+    )
       yield `the payload that ${process.name} fetched at ${seconds(startedAt)} was ${result.is}`
   }
 }

@@ -30,7 +30,8 @@ export async function breakDisk({ cluster, random, wait }: FaultContext, how: 'f
     if (!node.isClosed) fault.findings = node.findings().map(({ code }) => code)
     repair()
     fault.to = net.now
-    wasNoticed = fault.hasRefusedWrite || process.warnings.some(({ code, at }) => code === 'ERR_SNAPSHOT' && at >= fault.from)
+    wasNoticed =
+      fault.hasRefusedWrite || process.warnings.some(({ code, at }) => code === 'ERR_SNAPSHOT' && at >= fault.from)
   })
   return wasNoticed
 }

@@ -150,13 +150,23 @@ export class Ledger {
   }
 
   /** Records what a replica shows when its `ready()` resolves, given another replica that it had to hear from. */
-  observeReady(holder: Holder, object: string, { contents, quarantined }: Reading, source: Holder, since: number, at: number): void {
+  observeReady(
+    holder: Holder,
+    object: string,
+    { contents, quarantined }: Reading,
+    source: Holder,
+    since: number,
+    at: number,
+  ): void {
     for (const write of source.holdings.keys()) {
       if (write.object !== object || write.value === undefined || write.at >= since) continue
       if (write.mayExpireAt <= at || (this.hadSkew && write.ttlMs !== undefined)) continue
       const isShown = [contents, quarantined].some((each) => each?.get(write.key)?.includes(write.value ?? ''))
       if (!isShown && !this.writesTo(object, write.key).some((other) => mayReplace(other, write)))
-        this.#note('unready', `${holder.name} was ready at ${(at / 1000).toFixed(3)} s without ${describe(write)}, which ${source.name} has`)
+        this.#note(
+          'unready',
+          `${holder.name} was ready at ${(at / 1000).toFixed(3)} s without ${describe(write)}, which ${source.name} has`,
+        )
     }
   }
 

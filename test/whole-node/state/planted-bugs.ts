@@ -83,7 +83,11 @@ export const STATE_BUGS: readonly PlantedBug[] = [
     tamper: (node, net) =>
       wrapStores(node, (store) => wrap(store, 'ready', (ready) => Promise.race([ready(), net.sleep(10 * SECOND)]))),
   },
-  { checker: 'a failing disk is reported', plan: FULL_DISK, tamper: (node) => Object.assign(node, { findings: () => [] }) },
+  {
+    checker: 'a failing disk is reported',
+    plan: FULL_DISK,
+    tamper: (node) => Object.assign(node, { findings: () => [] }),
+  },
   {
     checker: 'findings end with their cause',
     plan: FULL_DISK,
