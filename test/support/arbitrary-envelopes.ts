@@ -16,6 +16,7 @@ import { CATALOG_PROTOCOL, CATALOG_TAGS } from '../../packages/hearsay/src/proto
 import { AUDIT_PROTOCOL, EVIDENCE_PROTOCOL } from '../../packages/hearsay/src/protocols/guard/evidence/protocol.ts'
 import { QUARANTINE_PROTOCOL } from '../../packages/hearsay/src/protocols/guard/reputation/protocol.ts'
 import { RING_PROTOCOL, RING_TAGS } from '../../packages/hearsay/src/protocols/sharding/protocol.ts'
+import { TUNNEL_PROTOCOL, TUNNEL_TAGS } from '../../packages/hearsay/src/transport/tunnel-protocol.ts'
 import * as protocols from '../../packages/hearsay/src/protocols/index.ts'
 import {
   AGGREGATION_PROTOCOL,
@@ -72,6 +73,7 @@ export const BUILT_IN_PROTOCOLS: readonly Protocol[] = [
   QUARANTINE_PROTOCOL,
   CONFIRM_PROTOCOL,
   CLOCK_PROTOCOL,
+  TUNNEL_PROTOCOL,
   EVIDENCE_PROTOCOL,
   AUDIT_PROTOCOL,
   CATALOG_PROTOCOL,
@@ -119,6 +121,7 @@ const hash = fc.uint8Array({ minLength: 32, maxLength: 32 })
 const parts = fc.array(uint, { maxLength: 9 })
 const peer = fc.constantFrom(...ARBITRARY_PEERS)
 const float = fc.double()
+const route = fc.array(peer, { maxLength: 5 })
 const valueHeader = {
   name: topic,
   kind: topic,
@@ -292,6 +295,13 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     ...{ sentAt: float, heldMs: float, timeMs: float },
     readings: few(fc.record({ key: uint, timeMs: float, errorMs: float, ageMs: float })),
   }),
+  of(TUNNEL_PROTOCOL, TUNNEL_TAGS.probe, { route, nonce: uint, round: uint }),
+  of(TUNNEL_PROTOCOL, TUNNEL_TAGS.reply, { route, nonce: uint, round: uint }),
+  of(TUNNEL_PROTOCOL, TUNNEL_TAGS.segment, {
+    ...{ route, token: uint, epoch: uint, offset: uint, ack: uint },
+    ...{ isFirst: flag, isLast: flag, bytes },
+  }),
+  of(TUNNEL_PROTOCOL, TUNNEL_TAGS.reset, { route, token: uint }),
   of(QUARANTINE_PROTOCOL, 0, { isQuarantined: flag }),
   of(CONFIRM_PROTOCOL, CONFIRM_TAGS.ask, { topic, subjects: few(bytes.map(digestOf)) }),
   of(CONFIRM_PROTOCOL, CONFIRM_TAGS.answer, {
