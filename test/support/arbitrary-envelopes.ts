@@ -148,7 +148,7 @@ const logState = fc.record({ origin: uint, through: uint, highest: uint, floor: 
 const range = fc.record({ origin: uint, first: uint, last: uint })
 const peers = few(peer)
 const row = {
-  ...{ instanceId: uint, peer, beat: uint, agreed: uint, highest: uint, votes: few(uint) },
+  ...{ instanceId: uint, peer, beat: uint, agreed: uint, highest: uint, votes: few(uint), isRefused: flag },
   links: few(fc.record({ instanceId: uint, isReachable: flag })),
 }
 const data = fc.record({ round: uint, isConnected: flag, replicas: uint, unrepaired: uint, unverified: uint })

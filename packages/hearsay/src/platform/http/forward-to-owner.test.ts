@@ -464,4 +464,43 @@ describe('frameworks', () => {
     const owner = await expressSite('owner', new View(), true)
     expect(await call(owner, post, '{}')).toEqual([500, expect.stringContaining('before any body parser')])
   })
+
+  it('completes requests whose handlers call each other while their keys move', async () => {
+    const [started, errors] = [new Set<string>(), [] as unknown[]]
+    let isMoving = false
+    const start = async (name: string, join: string[], weight: number) => {
+      const server = createServer()
+      const port = await listen(server)
+      const node = await createNode({ name, bind: '127.0.0.1:0', join, tags: { http: `${port}` }, plugins: [ring()] })
+      const pages = node.ring('pages', { weight, state: new Map(), handoffTimeoutMs: 20_000 })
+      const forward = forwardToOwner(pages, { key: ({ url }) => url?.split('/')[1] })
+      const handle = async (path: string): Promise<string | undefined> => {
+        const [, key = '', partner] = path.split('/')
+        if (partner === undefined) return key
+        started.add(key)
+        await waitUntil('the keys to move', () => isMoving)
+        return (await call({ port }, { path: `/${partner}` }))[1]
+      }
+      server.on('request', (request, response) =>
+        forward(request, response, () => void handle(request.url ?? '').then((body) => response.end(body))),
+      )
+      node.on('warning', ({ code }) => code.includes('HANDOFF') && errors.push(code))
+      await pages.ready()
+      return { node, pages, port }
+    }
+    const a = await start('a', [], 1)
+    const b = await start('b', [a.node.address], 0)
+    try {
+      const responses = Promise.all(['/x/y', '/y/x'].map((path) => call(a, { path })))
+      await waitUntil('both handlers', () => started.size === 2)
+      b.pages.setWeight(1)
+      const drained = a.pages.drain()
+      await waitUntil('the new owner', () => a.pages.members()[0]?.member.name === 'b')
+      isMoving = true
+      expect((await responses).map(([, body]) => body)).toEqual(['y', 'x'])
+      expect([await drained, errors]).toEqual([{ unconfirmed: [] }, []])
+    } finally {
+      await Promise.all([a.node.close(), b.node.close()])
+    }
+  })
 })

@@ -1,6 +1,10 @@
 import { HearsayError } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
 import type { KeyHold, Ring, RingChange, RingMember } from '../../plugins/ring/api.ts'
+import type { OpenRing } from '../../plugins/ring/open-ring.ts'
+
+/** A request that waits this long for a key may come from a handler that the key is waiting for. */
+const BORROW_AFTER_MS = 500
 
 /** The part of a ring that forwarding uses. */
 export type Owners = Pick<Ring, 'acquire' | 'owner' | 'members'> & {
@@ -27,7 +31,8 @@ export async function holdOrLocate(
   options: { readonly signal: AbortSignal; readonly timeoutMs: number },
 ): Promise<KeyHold | Member> {
   try {
-    return (await ring.acquire(key, options)) ?? ring.owner(key)
+    const { acquireOrBorrow = ring.acquire } = ring as Partial<OpenRing>
+    return (await acquireOrBorrow.call(ring, key, options, BORROW_AFTER_MS)) ?? ring.owner(key)
   } catch (error) {
     const others = lastMembers.get(ring)?.filter(({ member }) => !member.self) ?? []
     const other = others[Math.floor(Math.random() * others.length)]

@@ -128,4 +128,57 @@ describe('partition detection', () => {
     expect(plain.partition).toBeUndefined()
     await expect(net.createNode({ partition: { expected: 0 } })).rejects.toThrow('partition.expected')
   })
+
+  // regression: quorum-never-returns-after-two-crashes
+  it.each([
+    { fault: 'crash', replacements: 2, writers: 3 },
+    { fault: 'crash', replacements: 1, writers: 0 },
+    { fault: 'cutPower', replacements: 2, writers: 0 },
+  ] as const)('has $writers writers after two times $fault and $replacements new nodes', async (expected) => {
+    const net = virtualNetwork()
+    const [survivor, ...lost] = (await formed(net, 3)) as [HearsayNode, ...HearsayNode[]]
+    const partition = { expected: 3, policy: 'read-only-minority' } as const
+    const findings = (): unknown[] => survivor.findings().filter(({ code }) => code === 'ERR_NO_QUORUM')
+    for (const node of lost) net[expected.fault](node)
+    await net.advance(5000)
+    for (let i = 0; i < expected.replacements; i++) await net.createNode({ join: 'n0', partition })
+    await net.advance(40_000)
+    expect(writers(net.nodes)).toHaveLength(expected.writers)
+    if (expected.writers === 0) {
+      expect(findings()).toMatchObject([{ advice: expect.stringContaining('node.partition.forgetMissing()') }])
+      survivor.partition?.forgetMissing()
+      await net.until(() => writers(net.nodes).length === net.nodes.length, 10_000, 100)
+    }
+    expect(findings()).toEqual([])
+  })
+
+  it('does not replace members whose refusals only some nodes see', async () => {
+    const net = virtualNetwork()
+    const lost = (await formed(net, 3)).slice(1)
+    const partition = { expected: 3, policy: 'read-only-minority' } as const
+    for (const node of lost) net.crash(node)
+    await net.createNode({ join: 'n0', partition })
+    net.partition([await net.createNode({ join: 'n0', partition })], lost)
+    await net.advance(40_000)
+    expect(writers(net.nodes)).toEqual([])
+  })
+
+  it('forms no second majority from new nodes that cannot reach the cluster', async () => {
+    const net = virtualNetwork()
+    const old = await formed(net, 3)
+    const partition = { expected: 3, policy: 'read-only-minority' } as const
+    for (const name of ['x', 'y', 'z'])
+      net.partition([await net.createNode({ name, join: ['n0', 'x'], partition })], old)
+    await net.advance(30_000)
+    expect(writers(net.nodes)).toEqual(['n0', 'n1', 'n2'])
+    net.heal()
+    await net.until(() => writers(net.nodes).length === 6, 60_000, 100)
+  })
+
+  it('may not write in the tick in which a long pause ends', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await formed(net, 3)) as [HearsayNode, HearsayNode]
+    for (const node of [a, b]) net.block(node, 20_000)
+    expect([a.partition?.mayWrite, b.partition?.view.quorumStatus]).toEqual([false, 'minority'])
+  })
 })

@@ -5,6 +5,7 @@ import type { PluginContext } from '../../node/plugin.ts'
 import type * as guard from '../../protocols/guard/index.ts'
 import { PartitionGuard } from '../../protocols/guard/index.ts'
 import { PARTITION_PROTOCOL } from '../../protocols/guard/partition/protocol.ts'
+import type { Finding } from '../../transport/ports.ts'
 import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.ts'
 
 /** The part of a data plugin that runs the data and verification phases of healing. */
@@ -49,6 +50,17 @@ export class Partition {
     )
     mounted.on('lease', () => this.#leaseListeners.forEach((listener) => listener()))
     this.#guard = mounted.layer
+    this.#guard.setMayBootstrap(false)
+    void node.ready.then(() => this.#guard.setMayBootstrap(true))
+    const swim = membership.swim.layer
+    mounted.on('voter-missing', ({ instanceId, peer }) =>
+      context.run(() => swim.checkExit({ node: this.#nameOf(peer), peer }, () => this.#guard.onRefused(instanceId))),
+    )
+    mounted.on('holder-silent', ({ instance }) => {
+      const peer = mounted.peers.neighbors.find((other) => mounted.peers.instanceOf(other) === instance)
+      if (peer !== undefined) context.run(() => swim.suspectIfExited(peer))
+    })
+    context.diagnose(() => (this.view.quorumStatus === 'minority' ? [describeMinority(this.view)] : []))
     mounted.on('partition', ({ view }) => context.emit({ type: 'partition', view: this.#namedView(view) }))
     mounted.on('link-broken', ({ link, isBroken }) => {
       context.emit({ type: 'linkBroken', link: { ...this.#namedLink(link), isBroken } })
@@ -75,6 +87,7 @@ export class Partition {
    * The current quorum status, unreachable members and failed links. Returns the same object until the view is updated.
    */
   get view(): PartitionView {
+    this.#context.host.reportLag()
     const { view } = this.#guard
     if (view !== this.#sourceView) {
       this.#sourceView = view
@@ -85,6 +98,7 @@ export class Partition {
 
   /** Whether the partition policy currently allows this node to write. */
   get mayWrite(): boolean {
+    this.#context.host.reportLag()
     return this.#guard.mayWrite
   }
 
@@ -149,6 +163,19 @@ export class Partition {
   #nameOf(peer: PeerId): string {
     const { membership } = this.#context
     return membership.nameOf(peer) ?? membership.addressOf(peer)
+  }
+}
+
+function describeMinority({ members, missing }: PartitionView): Finding {
+  const names =
+    missing.length === 0
+      ? ''
+      : `, and misses ${missing.slice(0, 5).join(', ')}${missing.length > 5 ? ' and others' : ''}`
+  return {
+    code: 'ERR_NO_QUORUM',
+    message: `this node has no majority of the ${members} voters${names}`,
+    advice:
+      'repair the network; if the missing members have stopped for good, call node.partition.forgetMissing() on one node',
   }
 }
 

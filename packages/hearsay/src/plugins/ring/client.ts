@@ -64,6 +64,7 @@ export class RingClient {
       lost === undefined
         ? error
         : fail('ERR_MEMBER_LOST', `may have run on ${lost}, and cannot be retried: ${error.message}`, error)
+    const method = this.#ring.isNodeBusy() ? METHODS.nested : METHODS.request
     let hops = 0
     let obstacle = 'the members of the ring are not known yet'
     for (let backoffMs = MIN_BACKOFF_MS; host.now() < deadline; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
@@ -75,7 +76,7 @@ export class RingClient {
         let reply: Uint8Array
         try {
           const remainingMs = Math.min(timeoutMs, Math.max(1, deadline - host.now()))
-          reply = await call(member, METHODS.request, payload, { timeoutMs: remainingMs, ...(signal && { signal }) })
+          reply = await call(member, method, payload, { timeoutMs: remainingMs, ...(signal && { signal }) })
         } catch (error) {
           if (!(error instanceof HearsayError)) throw error
           if (error.code === 'ERR_TIMEOUT')
@@ -95,7 +96,8 @@ export class RingClient {
             fail('ERR_NO_HANDLER', `has no handler on ${member}: give that member "handle", or "weight: 0"`),
           )
         obstacle = `${tried.join(', ')} disagree with this node about the owner`
-        if (++hops > maxHops) throw refusal(fail('ERR_TOO_MANY_HOPS', `was redirected ${hops} times: ${obstacle}`))
+        if (reply[0] === REPLIES.lent) tried.length = 0
+        else if (++hops > maxHops) throw refusal(fail('ERR_TOO_MANY_HOPS', `was redirected ${hops} times: ${obstacle}`))
         member = decodeUtf8(reply, 1)
       }
       const limits = { signal, timeoutMs: Math.min(backoffMs, deadline - host.now()) }

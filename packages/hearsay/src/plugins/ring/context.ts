@@ -15,6 +15,8 @@ export interface RingContext {
   readonly counters: Record<Counter, number>
   readonly hooks: HookRunner
   readonly call: RpcApi['request']
+  /** Returns whether work is running in any ring of this node. */
+  readonly isNodeBusy: () => boolean
   /** Wraps every call that changes the ownership. */
   readonly run: <T>(action: () => T) => T
   /** Emits a warning about this ring. */

@@ -18,6 +18,7 @@ function servedTwice(members: readonly Counter[], keys = KEYS): string[] {
 }
 
 describe('ring: exclusive ownership', () => {
+  // regression: ring-splits-with-one-broken-link
   it.each([true, false])('loses no increment with one broken link (requireQuorum: %s)', async (requireQuorum) => {
     const { cluster, net, start, a, b } = await startThree(1, requireQuorum)
     let acknowledged = 0

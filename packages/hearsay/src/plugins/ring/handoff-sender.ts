@@ -3,7 +3,8 @@ import { shardOf } from '../../protocols/sharding/placement.ts'
 import type { RingState } from './api.ts'
 import type { RingContext } from './context.ts'
 import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
-import type { Holds } from './holds.ts'
+import type { Hold, Holds } from './holds.ts'
+import { Loans } from './loans.ts'
 import { checkWellFormed, encode, METHODS, writerFor } from './wire.ts'
 
 const MAX_BATCH_BYTES = 1024 * 1024
@@ -26,6 +27,7 @@ interface Batch {
  * A key that is large, or whose hooks are slow, leaves its batch and travels alone, so that it delays no other key.
  */
 export class HandoffSender {
+  readonly loans: Loans
   readonly #ring: RingContext
   readonly #holds: Holds
   readonly #onProgress: () => void
@@ -40,6 +42,7 @@ export class HandoffSender {
   #isClosed = false
 
   constructor(ring: RingContext, holds: Holds, onProgress: () => void) {
+    this.loans = new Loans(ring.host)
     this.#ring = ring
     this.#holds = holds
     this.#onProgress = onProgress
@@ -59,7 +62,7 @@ export class HandoffSender {
   get isBusy(): boolean {
     return (
       this.#sending.size > 0 ||
-      [...this.#holds.keys()].some((key) => this.#outgoing.has(key) && this.#holds.isInUse(key))
+      [...this.#holds.keys()].some((key) => this.#outgoing.has(key) && this.#holds.evictable(key).length > 0)
     )
   }
 
@@ -71,6 +74,12 @@ export class HandoffSender {
 
   isSending(key: string): boolean {
     return this.#sending.has(key)
+  }
+
+  /** Adds a hold to an outgoing key, if that is lent now. The new owner still waits for the holds that it has. */
+  lend(key: string): Hold | undefined {
+    const isLent = this.loans.isOpen(key) && this.#ring.ownership.isInTerm && !this.#ring.hooks.isWriting(key)
+    return isLent && this.#holds.has(key) ? this.#holds.add(key) : undefined
   }
 
   /** Finds the keys to hand over after the placement has changed, in short steps. It throws if the `keys` hook does. */
@@ -109,6 +118,7 @@ export class HandoffSender {
 
   close(): void {
     this.#isClosed = true
+    this.loans.endAll()
     for (const queue of this.#queues.values()) queue.clear()
     for (const cancel of this.#cancelEvictions.values()) cancel()
   }
@@ -123,23 +133,29 @@ export class HandoffSender {
     const shard = this.#outgoing.get(key)
     if (shard !== undefined) this.#countKeys(shard, -1)
     this.#outgoing.delete(key)
+    this.loans.end(key)
     this.#cancelEvictions.get(key)?.()
     this.#cancelEvictions.delete(key)
     this.#onProgress()
   }
 
-  /** Failing one slow request is better than letting the new owner time out and start without the key's state. */
-  #scheduleEviction(key: string): void {
+  /** Failing one slow request is better than stalling all others. A hold that is added by a loan gets its own turn. */
+  #scheduleEviction(key: string, mayLend = true): void {
     const { host, settings, warn } = this.#ring
     if (this.#cancelEvictions.has(key)) return
     const delayMs = settings.handoffTimeoutMs / (settings.state === undefined ? 1 : 2) // state needs time to travel
+    const holds = this.#holds.evictable(key)
     const evict = (): void => {
-      this.#cancelEvictions.delete(key)
-      if (!this.#holds.has(key)) return
       const message = `key "${key}" had to move, but was still in use after ${delayMs} ms: finish sooner, or raise handoffTimeoutMs`
-      warn('ERR_HANDOFF_TIMEOUT', message)
-      this.#holds.evict(key, new HearsayError('ERR_TIMEOUT', message))
+      for (const hold of this.#holds.evictable(key).filter((other) => holds.includes(other))) {
+        warn('ERR_HANDOFF_TIMEOUT', message)
+        hold.onEvict?.(new HearsayError('ERR_TIMEOUT', message))
+        hold.release()
+      }
+      this.#cancelEvictions.delete(key)
+      if (this.#holds.has(key) && this.#outgoing.has(key)) this.#scheduleEviction(key, false)
     }
+    if (mayLend) this.loans.start(key, delayMs)
     this.#cancelEvictions.set(key, host.schedule(delayMs, evict))
   }
 

@@ -23,11 +23,6 @@ export class Holds {
     return this.#byKey.has(key)
   }
 
-  /** Returns whether the application is working on a key, rather than a hook that installs it. */
-  isInUse(key: string): boolean {
-    return [...(this.#byKey.get(key) ?? [])].some(({ isEvictable }) => isEvictable)
-  }
-
   get size(): number {
     return this.#byKey.size
   }
@@ -55,10 +50,8 @@ export class Holds {
     for (const hold of [...this.#byKey.values()].flatMap((holds) => [...holds])) hold.onEvict?.(error)
   }
 
-  evict(key: string, error: HearsayError): void {
-    for (const hold of [...(this.#byKey.get(key) ?? [])].filter(({ isEvictable }) => isEvictable)) {
-      hold.onEvict?.(error)
-      hold.release()
-    }
+  /** Returns the application's holds on a key, without those of the hooks that install it. */
+  evictable(key: string): Hold[] {
+    return [...(this.#byKey.get(key) ?? [])].filter(({ isEvictable }) => isEvictable)
   }
 }

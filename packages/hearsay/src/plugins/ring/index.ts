@@ -45,6 +45,10 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       const mounted = context.mount(RING_PROTOCOL, (env, peers) => new RingLayer(env, peers, node.name, minSuspicionMs))
       const rings = new Map<string, OpenRing>()
       const run = <T>(action: () => T): T => context.run(action)
+      const isNodeBusy = (): boolean => {
+        for (const open of rings.values()) if (open.isBusy) return true
+        return false
+      }
       let isLeaving = false
       /** Set if the node closes while work runs. Peers then get no consent, and wait as after a crash. */
       let isAbandoned = false
@@ -59,7 +63,11 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
           const open = rings.get(reader.text('a ring name'))
           return open === undefined ? ifClosed : action(open, reader, request)
         })
-      serve(METHODS.request, reply(REPLIES.moved), (open, reader, request) => open.server.handle(reader, request))
+      for (const method of [METHODS.request, METHODS.nested])
+        serve(method, reply(REPLIES.moved), (open, reader, request) =>
+          open.server.handle(reader, request, method === METHODS.nested),
+        )
+      serve(METHODS.borrow, Uint8Array.of(0), (open, reader) => open.server.onBorrow(reader))
       serve(METHODS.handoff, new Uint8Array(0), (open, reader, { from }) => open.receiver.receive(reader, from))
       serve(METHODS.claim, Uint8Array.of(0), async (open, reader, request) =>
         Uint8Array.of(Number(await open.onClaim(reader, request))),
@@ -114,7 +122,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
         async (drain) => void (await Promise.all([...rings.values()].map((open) => finish(open, drain)))),
       )
       context.hook('closing', () => {
-        isAbandoned = [...rings.values()].some((open) => open.isBusy)
+        isAbandoned = isNodeBusy()
         for (const open of rings.values()) open.stop()
       })
       context.stats(() => ({ rings: [...rings.values()].map((open) => open.stats()) }))
@@ -152,6 +160,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
               counters,
               hooks: new HookRunner(host, settings.handoffTimeoutMs, () => open.onHandoffProgress()),
               call,
+              isNodeBusy,
               run,
               warn,
             },

@@ -137,6 +137,15 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   }
 
   async acquire(key: string, options: RequestOptions = {}): Promise<KeyHold | undefined> {
+    return (await this.acquireOrBorrow(key, options)) as KeyHold | undefined
+  }
+
+  /** With `borrowAfterMs`, it may also hold a key that this node lends, or resolve with the member that lends it. */
+  async acquireOrBorrow(
+    key: string,
+    options: RequestOptions,
+    borrowAfterMs?: number,
+  ): Promise<KeyHold | Member | undefined> {
     const { host, ownership } = this.context
     const { signal, timeoutMs } = checkLimits(options, DEFAULT_TIMEOUT_MS)
     const deadline = host.now() + timeoutMs
@@ -144,8 +153,9 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     checkKey(key)
     const isKnown = await this.#waiters.wait(() => hasOwners() || ownership.isReady, { signal, timeoutMs })
     this.#assertOpen()
-    const hold = isKnown && (await this.server.admit(key, { signal, timeoutMs: deadline - host.now() }))
+    const hold = isKnown && (await this.server.admit(key, { signal, timeoutMs: deadline - host.now() }, borrowAfterMs))
     if (typeof hold === 'object') {
+      if ('lender' in hold) return this.#owner.node.member(hold.lender)
       const controller = new AbortController()
       hold.onEvict = (error) => controller.abort(error)
       return { release: hold.release, signal: controller.signal }
@@ -233,7 +243,9 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   /** Handles a change of the node's lease. */
   onLease(): void {
     const { settings, ownership, run } = this.context
-    if (settings.requireQuorum && run(() => ownership.onLease())) this.#holds.abortAll(leaseLost(this.name))
+    if (!settings.requireQuorum || !run(() => ownership.onLease())) return
+    this.#sender.loans.endAll()
+    this.#holds.abortAll(leaseLost(this.name))
   }
 
   /** Says what keeps this node from serving all of its keys. */

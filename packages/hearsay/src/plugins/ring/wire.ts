@@ -9,12 +9,15 @@ const MAX_VALUE_BYTES = 15 * 1024 * 1024
 /** The rpc methods of rings. Each payload starts with the ring's name. */
 export const METHODS = {
   request: 'hearsay.ring.request',
+  /** A request from a node with running handlers, which may be waiting for it. */
+  nested: 'hearsay.ring.nested',
+  borrow: 'hearsay.ring.borrow',
   handoff: 'hearsay.ring.handoff',
   claim: 'hearsay.ring.claim',
 } as const
 
-/** The first byte of the reply to a request. A response follows `served`, and the owner's name follows `moved`. */
-export const REPLIES = { served: 0, moved: 1, busy: 2, noHandler: 3 } as const
+/** The first byte of the reply to a request. A response follows `served`, and the owner's name follows `moved` and `lent`. */
+export const REPLIES = { served: 0, moved: 1, busy: 2, noHandler: 3, lent: 4 } as const
 
 /** Starts the payload of a call. */
 export function writerFor(ring: string): ByteWriter {

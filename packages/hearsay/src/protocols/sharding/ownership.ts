@@ -151,6 +151,11 @@ export class Ownership {
     return this.#lease?.term ?? 1
   }
 
+  /** Whether the lease, if one is needed, has lasted since the last {@link onLease}. */
+  get isInTerm(): boolean {
+    return this.#term > 0 && this.#term === this.term
+  }
+
   /** The peers that this node is waiting for, with the number of its shards that each still holds. */
   get awaited(): { readonly peer: PeerId; readonly shards: number; readonly isOverdue: boolean }[] {
     return [...this.#peers.values()]
@@ -177,10 +182,15 @@ export class Ownership {
     return this.placement.owner(shard) === this.#self
   }
 
+  /** Returns the name of a peer that has yet to hand a shard over. */
+  holderOf(shard: number): string | undefined {
+    return this.#holders.find(({ held }) => held.has(shard))?.candidate?.name
+  }
+
   /** Returns whether this node may serve a shard now. */
   serves(shard: number): boolean {
     if (!this.isOwner(shard) || this.#holders.some(({ held }) => held.has(shard))) return false
-    if (this.#term === 0 || this.#term !== this.term) return false
+    if (!this.isInTerm) return false
     if (this.#isConfirmed) return true
     if (this.#history === undefined || this.#history.held.some((held) => held.has(shard))) return false
     const { own, rivals } = this.#history
@@ -262,7 +272,7 @@ export class Ownership {
       peer.isReplyDue = false
       peer.sentHeld = heldForPeer.length
       this.#send(peer, {
-        ...closedStatus(this.ring, this.#version, this.#hasJoined ? peer.version : 0),
+        ...closedStatus(this.ring, this.#version, this.#hasJoined || !this.#isOpen ? peer.version : 0),
         isOpen: this.#isOpen,
         weight: this.#self.weight,
         claims: [...this.#self.claims].map(([shard, generation]) => ({ shard, generation })),
@@ -389,7 +399,7 @@ export class Ownership {
       successors.missing = successors.missing.filter((member) => !this.#knows(member))
       if (successors.missing.length === 0) this.#successors.delete(id)
     }
-    const isExclusive = this.#lease === undefined || (this.#lease.knowsAllHolders && this.#term === this.term)
+    const isExclusive = this.#lease === undefined || (this.#lease.knowsAllHolders && this.isInTerm)
     this.#isConfirmed = this.#hasJoined && this.#successors.size === 0 && (isExclusive || this.#self.weight === 0)
     for (const peer of this.#peers.values()) {
       if (peer.missing.length > 0) peer.missing = peer.missing.filter((member) => !this.#knows(member))

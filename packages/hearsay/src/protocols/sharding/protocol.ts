@@ -71,7 +71,7 @@ export const RING_PROTOCOL: Protocol<RingMessage, RingEvent> = {
   name: 'ring',
   id: 37,
   bypassesQuarantine: true,
-  version: 1,
+  version: 2,
   tags: RING_TAGS,
   codecs: {
     [RING_TAGS.status]: record({

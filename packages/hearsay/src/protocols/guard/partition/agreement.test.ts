@@ -36,7 +36,7 @@ class Voters {
   /** Copies one node's knowledge to another. */
   sync(from: InstanceId, to: InstanceId): void {
     const { agreed, proposed, vote } = this.node(from)
-    const others = { peer: from as PeerId, beat: 0, links: [], data: undefined }
+    const others = { peer: from as PeerId, beat: 0, links: [], isRefused: false, data: undefined }
     this.#records[to]?.set(from, { instanceId: from, ...others, ...vote })
     for (const [instanceId, record] of this.#records[from] ?? [])
       if (instanceId !== to) this.#records[to]?.set(instanceId, record)

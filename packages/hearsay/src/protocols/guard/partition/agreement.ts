@@ -21,6 +21,8 @@ export const MAX_PROPOSED = 8
  * result, two sides of a partition never both have a majority.
  */
 export class ConfigurationAgreement {
+  /** Cleared while the node may be cut off from a cluster that already has a configuration. */
+  mayBootstrap = true
   readonly #self: InstanceId
   readonly #expected: number
   readonly #instances: InstanceDirectory
@@ -162,7 +164,7 @@ export class ConfigurationAgreement {
    */
   #isMajorityOf({ members }: Configuration, present: ReadonlySet<InstanceId>): boolean {
     const remaining = members.filter((instanceId) => !this.#instances.hasEnded(instanceId))
-    if (remaining.length === 0) return present.size >= this.#expected
+    if (remaining.length === 0) return this.mayBootstrap && present.size >= this.#expected
     const count = remaining.filter((instanceId) => present.has(instanceId)).length
     return count === remaining.length || 2 * count > members.filter((id) => !this.#instances.hasLeft(id)).length
   }

@@ -1,6 +1,7 @@
 import type { PeerId } from '../../../core/env.ts'
 import { type ConfigurationAgreement, MAX_PROPOSED } from './agreement.ts'
 import type { InstanceTable } from './instance-table.ts'
+import { LEASE_END_PERIODS } from './leases.ts'
 import { type Configurations, type InstanceId, PARTITION_TAGS } from './messages.ts'
 import type { PartitionOptions } from './options.ts'
 
@@ -85,7 +86,9 @@ export class Departure {
     const { proposed } = agreement
     const isVoting = proposed.some(({ members }) => members.every((id) => running.has(id)))
     // Proposals that cannot complete stay open, and must leave room for one that can.
-    if (!isVoting && proposed.length < MAX_PROPOSED / 2 && agreement.isMajority(running)) agreement.propose(running)
+    const mayPropose =
+      agreement.isMajority(running) && (agreement.isStrictMajority(running) || periods > LEASE_END_PERIODS)
+    if (!isVoting && proposed.length < MAX_PROPOSED / 2 && mayPropose) agreement.propose(running)
     return false
   }
 }

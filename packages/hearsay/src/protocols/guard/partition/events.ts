@@ -98,6 +98,19 @@ export interface LeaseEvent extends LayerEvent {
   readonly type: 'lease'
 }
 
+/** Asks for a connection to a missing voter. If it is refused, call the guard's `onRefused`. */
+export interface VoterMissingEvent extends LayerEvent {
+  readonly type: 'voter-missing'
+  readonly instanceId: number
+  readonly peer: PeerId
+}
+
+/** Emitted when a node has stopped renewing its lease. The failure detector can check it without waiting for its turn. */
+export interface HolderSilentEvent extends LayerEvent {
+  readonly type: 'holder-silent'
+  readonly instance: number
+}
+
 /** The events that the partition guard emits. */
 export type PartitionGuardEvent =
   | PartitionEvent
@@ -107,3 +120,5 @@ export type PartitionGuardEvent =
   | RepairEvent
   | DepartedEvent
   | LeaseEvent
+  | VoterMissingEvent
+  | HolderSilentEvent

@@ -12,6 +12,7 @@ function record(instanceId: number, data?: DataState): InstanceRecord {
     highest: 1,
     votes: [],
     links: [],
+    isRefused: false,
     data,
   }
 }

@@ -6,6 +6,8 @@ import type { PartitionOptions } from './options.ts'
 const LEASE_PERIODS = 2
 const MARGIN_PERIODS = 0.5
 const RENEW_PERIODS = 0.5
+/** After this many periods, the leases that a crashed voter had granted have ended. */
+export const LEASE_END_PERIODS: number = LEASE_PERIODS + MARGIN_PERIODS
 
 /** What leases need from their node. */
 export interface LeaseHolder {
@@ -75,7 +77,7 @@ export class Leases implements QuorumLease {
     for (const [number, round] of this.#pending) if (this.#remainingMs(round) <= 0) this.#pending.delete(number)
     const [sentAt, wallSentAt] = [this.#holder.elapsed(), this.#holder.wallClock()]
     this.#pending.set(this.#round + 1, { sentAt, wallSentAt, isCensus, voters: new Set() })
-    return { lease: this.#announce((LEASE_PERIODS + MARGIN_PERIODS) * this.#options.periodMs), isCensus }
+    return { lease: this.#announce(LEASE_END_PERIODS * this.#options.periodMs), isCensus }
   }
 
   /** Gives the lease up. Returns the record that saves the others from waiting for its end. */
@@ -125,6 +127,12 @@ export class Leases implements QuorumLease {
   records(): LeaseRecord[] {
     const now = this.#holder.elapsed()
     return Array.from(this.#known, ([instance, { round, endsAt }]) => ({ instance, round, remainingMs: endsAt - now }))
+  }
+
+  /** Returns the holders that have missed their second renewal within the last `sinceMs`. */
+  overdue(sinceMs: number): number[] {
+    const at = this.#holder.elapsed() + (LEASE_END_PERIODS - 2.5 * RENEW_PERIODS) * this.#options.periodMs
+    return [...this.#known].flatMap(([instance, { endsAt }]) => (endsAt <= at && endsAt > at - sinceMs ? instance : []))
   }
 
   /** Forgets the leases that ended long ago. */

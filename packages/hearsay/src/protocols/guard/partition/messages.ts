@@ -62,6 +62,8 @@ export interface InstanceRecord {
   readonly votes: readonly number[]
   readonly links: readonly LinkEnd[]
   readonly data: DataState | undefined
+  /** Whether the instance has no majority, and the addresses of all missing voters refuse its connections. */
+  readonly isRefused: boolean
 }
 
 /** A record and its age in milliseconds. */

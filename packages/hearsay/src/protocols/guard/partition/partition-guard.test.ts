@@ -26,7 +26,7 @@ function guard(options: Partial<PartitionOptions> = {}): [PartitionGuard, Record
 
 function record(changes: Partial<InstanceRecord> = {}): InstanceRecord {
   const votes = { agreed: 0, highest: 0, votes: [] }
-  return { instanceId: 7, peer: B, beat: 1, ...votes, links: [], data: undefined, ...changes }
+  return { instanceId: 7, peer: B, beat: 1, ...votes, links: [], isRefused: false, data: undefined, ...changes }
 }
 
 function sightings(changes: Partial<Sightings> = {}): Sightings {

@@ -64,6 +64,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   /** Set while this node wants a lease. */
   #leaseTimer: TimerId | undefined
   #reportedTerm = 0
+  /** When the address of each missing voter last refused a connection. Empty unless all of them have a replacement. */
+  #refusals = new Map<InstanceId, number>()
   #record: InstanceRecord
   #present: readonly InstanceRecord[] = []
   #changedAt = 0
@@ -105,7 +107,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#leases = new Leases(holder, this.#options)
     this.#record = {
       ...{ instanceId: this.#instanceId, peer: env.self, beat: 0, agreed: 0, highest: 0 },
-      ...{ votes: [], links: [], data: undefined },
+      ...{ votes: [], links: [], data: undefined, isRefused: false },
     }
   }
 
@@ -170,6 +172,16 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#agreement.force(randomUint48(this.#random), instanceIds(this.#present))
   }
 
+  /** Reports that the address of a missing voter has refused a connection. */
+  onRefused(instanceId: InstanceId): void {
+    if (this.#refusals.has(instanceId)) this.#refusals.set(instanceId, this.#env.now())
+  }
+
+  /** Allows or prevents the first configuration. A node that has not found its cluster must not start a second one. */
+  setMayBootstrap(mayBootstrap: boolean): void {
+    this.#agreement.mayBootstrap = mayBootstrap
+  }
+
   /** Releases the pinned peer ids. Call it when the node has stopped. */
   close(): void {
     this.#table.clear()
@@ -191,6 +203,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const returned = this.#table.sweep(now)
     this.#leases.sweep()
     this.#updatePresent(now)
+    this.#replaceCrashed(now)
     this.#agree(now)
     this.#updateOwnRecord()
     this.#updateView(now)
@@ -256,7 +269,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       this.#onGrant(this.#instanceId, request.lease.round)
     }
     this.#reportLease(false)
-    const delayMs = Math.min(this.#options.periodMs / POLLS_PER_PERIOD, Math.ceil(leases.expiresInMs))
+    const tickMs = this.#options.periodMs / POLLS_PER_PERIOD
+    for (const instance of leases.overdue(tickMs)) this.#emit({ type: 'holder-silent', instance })
+    const delayMs = Math.min(tickMs, Math.ceil(leases.expiresInMs))
     this.#leaseTimer = this.#env.setTimer(Math.max(0, delayMs), TIMER.lease, 0)
   }
 
@@ -383,6 +398,27 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
+   * Removes missing voters that no majority is left to vote out. A firewall can refuse connections too, so every present
+   * node must see the refusals, and as many nodes must be present as it takes to start a cluster, or as it had.
+   */
+  #replaceCrashed(now: number): void {
+    const { agreed, voters } = this.#agreement
+    const present = instanceIds(this.#present)
+    const size = Math.max(this.#options.expected, agreed.members.filter((id) => !this.#table.hasLeft(id)).length)
+    const isReplaced = present.size >= size && !this.#agreement.isMajority(present) && !this.#hasLeft
+    const missing = isReplaced ? [...voters].filter((id) => !present.has(id) && !this.#table.hasEnded(id)) : []
+    this.#refusals = new Map(missing.map((id) => [id, this.#refusals.get(id) ?? Number.NEGATIVE_INFINITY]))
+    for (const instanceId of missing) {
+      const peer = this.#table.record(instanceId)?.peer
+      if (peer !== undefined) this.#emit({ type: 'voter-missing', instanceId, peer })
+    }
+    const agrees = (record: InstanceRecord): boolean =>
+      record.isRefused && record.agreed === agreed.number && record.instanceId >= this.#instanceId
+    if (missing.length > 0 && now - this.#changedAt >= this.#options.settleMs && this.#present.every(agrees))
+      this.removeMissing()
+  }
+
+  /**
    * A newcomer that crashed at once stays present for `missingAfterMs`. A proposal with several of them could be neither
    * adopted nor abandoned, and would leave the others without a majority.
    */
@@ -399,6 +435,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       ...{ instanceId: this.#instanceId, peer: this.#env.self, beat: this.#record.beat + 1 },
       ...this.#agreement.vote,
       ...{ links: this.#links.ends(this.#present, now), data: progress && this.#round.state(progress, now) },
+      isRefused:
+        this.#refusals.size > 0 && [...this.#refusals.values()].every((at) => now - at < this.#options.settleMs),
     }
     this.#table.merge({ record: this.#record, ageMs: 0 }, now)
   }

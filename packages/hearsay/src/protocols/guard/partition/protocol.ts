@@ -14,6 +14,7 @@ const ROW = record({
   votes: list(UINT, MAX_LIST_ITEMS),
   links: list(record({ instanceId: UINT, isReachable: FLAG }), MAX_LIST_ITEMS),
   data: optional(record({ round: UINT, isConnected: FLAG, replicas: UINT, unrepaired: UINT, unverified: UINT })),
+  isRefused: FLAG,
 })
 const ROWS = list(record({ record: ROW, ageMs: FLOAT }), 16)
 const LEASE = record({ instance: UINT, round: UINT, remainingMs: FLOAT })

@@ -273,6 +273,17 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#evidence.ping(member, onRefused, 32) // leaves room for the checks of suspects
   }
 
+  /** Suspects a live member at once if its address refuses a connection, as its next probe would. */
+  suspectIfExited(peer: PeerId): void {
+    const { table, selfRow, node: from, options } = this.#context
+    const row = table.findPeer(peer)
+    if (row === NO_ROW || row === selfRow || !table.isLive(row) || !options.refusalEvidence) return
+    const { node, incarnation } = table.view(row)
+    this.checkExit({ node, peer }, () =>
+      this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from, refused: true }),
+    )
+  }
+
   reportActive(peer: PeerId): void {
     const row = this.#context.table.findPeer(peer)
     if (row !== NO_ROW) this.#notifier.onActive(row)
