@@ -175,6 +175,16 @@ describe('partition detection', () => {
     await net.until(() => writers(net.nodes).length === 6, 60_000, 100)
   })
 
+  it('sends nothing to a voter that has failed', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await formed(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const warnings: string[] = []
+    for (const node of [a, b]) node.on('warning', ({ code }) => warnings.push(code))
+    net.cutPower(c)
+    await net.advance(180_000)
+    expect([warnings, a.findings(), b.findings()]).toEqual([[], [], []])
+  })
+
   it('may not write in the tick in which a long pause ends', async () => {
     const net = virtualNetwork()
     const [a, b] = (await formed(net, 3)) as [HearsayNode, HearsayNode]

@@ -427,15 +427,17 @@ describe('ring: handoff', () => {
 
   it('hands over a key although its old owner has sent as many requests as the new owner admits', async () => {
     const cluster = new CounterRing()
-    const [a, b] = [await cluster.add('a'), await cluster.add('b')]
+    const gate = new AbortController()
+    const get = (key: string): Promise<number | undefined> => once(gate.signal, 'abort').then(() => a.counts.get(key))
+    const a: Counter = await cluster.add('a', (counts) => ({ state: hooks(counts, { get }) }))
+    const b = await cluster.add('b')
     const key = keyOwnedBy(a, 'a')
     await cluster.increment(a, [key])
-    const hold = await a.ring.acquire(key)
     a.ring.setWeight(0)
     await cluster.net.advance(100)
     const requests = Promise.all(Array.from({ length: 10_000 }, () => a.ring.request(key)))
     await cluster.net.until(() => b.node.stats().rings[0]?.waiting === 10_000, 4000, 100)
-    hold?.release()
+    gate.abort()
     await cluster.net.settle(requests)
     expect(b.counts.get(key)).toBe(10_001)
   })

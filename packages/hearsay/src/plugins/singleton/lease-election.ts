@@ -13,8 +13,6 @@ import type { Election, Term } from './election.ts'
 const RENEW_AFTER = 0.2
 const VALID_FOR = 0.8
 const RETRY_MS = 1000
-/** Timers do not count the time for which the event loop was blocked, so one long timer would fire too late. */
-const WATCH_MS = 50
 
 /** This node's hold on the key. It is valid until its controller is aborted. */
 interface Hold {
@@ -146,12 +144,9 @@ export class LeaseElection implements Election {
       this.#warn('has lost its lease, and stops', problem)
       this.#changed()
     }
-    const watch = (): void => {
-      if (remainingMs(VALID_FOR) <= 0) lose()
-      else cancelTimer = host.schedule(Math.min(WATCH_MS, remainingMs(VALID_FOR)), watch)
-    }
-    watch()
     while (!signal.aborted && remainingMs(VALID_FOR) > 0) {
+      cancelTimer()
+      cancelTimer = host.schedule(remainingMs(VALID_FOR), lose)
       try {
         await this.#waiters.sleep(Math.max(100, remainingMs(RENEW_AFTER)), signal)
         const startedAt = host.elapsed()

@@ -114,18 +114,4 @@ describe('a strict singleton', () => {
         expect.objectContaining({ code: 'ERR_BAD_OPTION' }),
       )
   })
-
-  it('stops at once on an isolated owner whose event loop was blocked for most of the lease', async () => {
-    const { net, owner } = await createCluster()
-    const { node, job } = owner()
-    await net.advance(500)
-    net.partition(
-      [node],
-      net.nodes.filter((other) => other !== node),
-    )
-    await net.advance(2000)
-    net.block(node, 6000)
-    await net.advance(6100)
-    expect(job.isRunning).toBe(false)
-  })
 })

@@ -527,6 +527,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     peer: PeerId,
     tag: typeof PARTITION_TAGS.request | typeof PARTITION_TAGS.response | typeof PARTITION_TAGS.more,
   ): void {
+    if (this.#sampler.includes?.(peer) === false) return // the membership layer must find it first
     const others = this.#table.sightings(this.#env.now()).filter(({ record }) => record.instanceId !== this.#instanceId)
     const sightings = [{ record: this.#record, ageMs: 0 }, ...others]
     for (let at = 0; at < sightings.length; at += MAX_SIGHTINGS) {
@@ -566,7 +567,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       leases: this.#leases.records(),
       granted,
     }
-    for (const peer of peers) this.#env.send(peer, message, packetChannel(this.#env, message))
+    for (const peer of peers)
+      if (this.#sampler.includes?.(peer) !== false) this.#env.send(peer, message, packetChannel(this.#env, message))
   }
 
   #emit(event: PartitionGuardEvent): void {
