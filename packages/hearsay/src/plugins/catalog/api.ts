@@ -202,7 +202,7 @@ export interface Catalog {
    * Returns the instances of a service from this node's copy of the catalog. It waits only until the first copy has
    * arrived, so an empty array means that there are no such instances.
    *
-   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` if the first copy did not arrive in time; `ERR_BAD_OPTION`;
+   * @throws {HearsayError} `ERR_TIMEOUT` if the first copy did not arrive in time; `ERR_BAD_OPTION`;
    *   `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [catalog()] })
@@ -254,7 +254,7 @@ export interface Catalog {
   /**
    * Resolves when {@link isReady} is true.
    *
-   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` after `timeoutMs` (default: 10000); `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TIMEOUT` after `timeoutMs` (default: 10000); `ERR_ABORTED`; `ERR_CLOSED`.
    */
   ready(options?: Pick<DiscoverOptions, 'timeoutMs' | 'signal'>): Promise<void>
   /** All nodes and services, for synchronous reads. */

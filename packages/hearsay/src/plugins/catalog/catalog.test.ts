@@ -253,7 +253,7 @@ describe('a node that joins', () => {
     const late = await start('late')
     const heal = net.partition([late], [a, b])
     const seen = follow(late.catalog.watch('web'))
-    await expect(net.settle(late.catalog.discover('web'))).rejects.toMatchObject({ code: 'ERR_NOT_CAUGHT_UP' })
+    await expect(net.settle(late.catalog.discover('web'))).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
     heal()
     expect(summary(await net.settle(late.catalog.discover('web', { timeoutMs: 50_000 })))).toBe('n1/web passing')
     await net.advance(1)

@@ -186,8 +186,9 @@ export class NodeCatalog implements Catalog {
     this.#context.assertOpen()
     if (this.isReady && signal?.aborted !== true) return
     const operation = new Operation(this.#context.host, signal)
-    const message = `the catalog has not arrived after ${timeoutMs} ms: check that this node can join its cluster`
-    operation.setIdleTimeout(timeoutMs, new HearsayError('ERR_NOT_CAUGHT_UP', message))
+    const advice = this.#isLoading ? 'the external nodes have not arrived' : 'check that this node can join its cluster'
+    const message = `the catalog was not ready within ${timeoutMs} ms: ${advice}`
+    operation.setIdleTimeout(timeoutMs, new HearsayError('ERR_TIMEOUT', message))
     try {
       operation.throwIfFailed()
       await operation.race(new Promise<void>((resolve) => this.#waiting.set(operation, resolve)))
@@ -304,7 +305,7 @@ export function withReservedRoom(catalog: Catalog, change: () => void): void {
 
 /**
  * Delays the catalog's readiness until the nodes that are listed with `gossip: false` are loaded.
- * @param load - Called when the first copy has arrived, with whether any member lists such nodes. It must settle.
+ * @param load - Called when the first copy has arrived, with whether any member lists such nodes. It must settle when the node closes.
  */
 export function loadLocalNodes(catalog: Catalog, load: NodeCatalog['localNodeLoader']): void {
   ;(catalog as NodeCatalog).localNodeLoader = load

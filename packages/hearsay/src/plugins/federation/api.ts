@@ -3,7 +3,7 @@ import type { CatalogView, ServiceInstance } from '../catalog/api.ts'
 import type { RequestContext, RpcApi } from '../rpc/api.ts'
 
 /** A node of the WAN pool, as `createNode({ profile: 'wan' })` returns it. */
-export type WanNode = RpcApi & Pick<BaseNode, 'name' | 'tags' | 'setTags' | 'members' | 'seedsTried' | 'isClosed'>
+export type WanNode = RpcApi & Pick<BaseNode, 'name' | 'tags' | 'setTags' | 'members' | 'ready' | 'findings' | 'isClosed'>
 
 /** Options for the `federation` plugin. */
 export interface FederationOptions {
@@ -115,8 +115,8 @@ export interface Federation {
    * Returns the datacenters that a local gateway knows: the local one first, then the others by round-trip time. If this
    * datacenter has no gateway, it returns only the local one.
    *
-   * @throws {HearsayError} `ERR_UNAVAILABLE` if no gateway responds; `ERR_NOT_CAUGHT_UP`; `ERR_TIMEOUT`; `ERR_BAD_OPTION`;
-   *   `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if no gateway responds; `ERR_NOT_CAUGHT_UP` if its WAN node is not ready;
+   *   `ERR_TIMEOUT`; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
   datacenters(options?: FederationCallOptions): Promise<readonly Datacenter[]>
   /**

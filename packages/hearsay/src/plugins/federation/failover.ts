@@ -42,7 +42,8 @@ export function lookUp(
       const known = remote.known()
       if (known === undefined) return {}
       names = known.slice(0, failover).map(({ name }) => name)
-      if (known.length === 0 && remote.listError !== undefined) unavailable.push(local)
+      const mayBeMore = remote.isListPartial || (known.length === 0 && remote.listError !== undefined)
+      if (mayBeMore && known.length < failover) unavailable.push(local)
       if (unavailable.length > 0 && remote.listError?.code === 'ERR_UNAVAILABLE') errors.push(remote.listError)
     }
   }

@@ -7,6 +7,7 @@ import {
   type VirtualGateway,
 } from '../../../../../test/federation/virtual-datacenters.ts'
 import { virtualNetwork } from '../../testing/index.ts'
+import { catalog } from '../catalog/index.ts'
 import { decodeText } from '../shared/codec.ts'
 import type { FederatedInstances, FederationOptions } from './api.ts'
 import { federation } from './index.ts'
@@ -238,8 +239,8 @@ describe('a gateway that restarts', () => {
   })
 
   /** Restarts both gateways of `far` with each other as seeds, while the member that has its services is unreachable. */
-  async function restartBoth() {
-    const { net, asker, far } = await start({ far: 2 })
+  async function restartBoth(options: FederationOptions = {}) {
+    const { net, asker, far } = await start({ far: 2 }, options)
     far.member.catalog.register({ name: 'replicated', replicate: true })
     far.member.catalog.register({ name: 'fetched' })
     await net.advance(1000)
@@ -272,12 +273,47 @@ describe('a gateway that restarts', () => {
     expect(new Set(watches.flat().map(summary))).toEqual(new Set(['far:replicated', 'far:fetched']))
   })
 
-  test('gateways that no earlier member finds serve what they have after 45 seconds', async () => {
-    const { net, watches, count } = await restartBoth()
-    await net.advance(25_000)
+  test('gateways that no earlier member finds serve what they have only once the copies have expired', async () => {
+    const { net, watches, count } = await restartBoth({ expireAfterMs: 90_000 })
+    await net.advance(50_000)
+    expect(await count()).toBe('ERR_NOT_CAUGHT_UP')
     expect(watches.map((seen) => summary(seen.at(-1)))).toEqual(['far:replicated', 'far:fetched'])
-    await net.until(() => watches.every((seen) => seen.at(-1)?.instances.length === 0), 10_000, 100)
+    await net.advance(26_000)
     expect(await count()).toBe('0')
+  })
+
+  test.each(['restarts', 'stays down'])('a datacenter that has restarted serves within seconds if a member %s', async (fate) => {
+    const { net, asker, far } = await start()
+    await net.advance(6000)
+    net.crash(far.member)
+    await far.restart(far.gateways[0], [])
+    if (fate === 'restarts') await net.restart(far.member)
+    far.gateways[0].lan.federation.handle('echo', (payload) => payload)
+    await net.advance(6000)
+    expect(decodeText(await net.settle(asker.request('far', 'echo', 'hello')))).toBe('hello')
+  })
+
+  test.each([1, 2])('%i new gateways that cannot reach their WAN seed report no datacenter as absent', async (count) => {
+    const { net, far } = await start()
+    far.member.catalog.register({ name: 'api' })
+    const others = [...net.nodes]
+    const gateways: FederatedNode[] = []
+    for (let i = 0; i < count; i++) {
+      const join = i === 0 ? far.gateways[0].wan.name : 'wan.new0'
+      const wan = await net.createNode({ name: `wan.new${i}`, profile: 'wan', label: 'wan', join })
+      gateways.push(await net.createNode({ plugins: [catalog({ datacenter: `new${i}` }), federation({ wan })] }))
+      net.partition([wan], others)
+    }
+    const [gateway] = gateways as [FederatedNode]
+    await net.advance(25_000)
+    const codeOf = (call: Promise<unknown>) => net.settle(call.catch(({ code }) => code))
+    expect(await codeOf(gateway.federation.datacenters())).toBe('ERR_NOT_CAUGHT_UP')
+    expect(await codeOf(gateway.federation.discover('api'))).toBe('ERR_UNAVAILABLE')
+    expect(await codeOf(gateway.federation.request('far', 'echo'))).toBe('ERR_NOT_CAUGHT_UP')
+    expect(gateway.findings().map(({ code }) => code)).toContain('ERR_NO_SEED')
+    net.heal()
+    await net.advance(10_000)
+    expect(summary(await net.settle(gateway.federation.discover('api')))).toBe('far:api')
   })
 
   test('a gateway that joins an earlier member serves at once', async () => {
@@ -371,6 +407,22 @@ describe('a gateway that is frozen or cut off', () => {
     net.partition([cutOff], [other, far.member])
     await net.advance(30_000)
     expect(summary(seen.at(-1))).toBe('far:api')
+  })
+
+  test.each([
+    ['is cut off from', 'far:api'],
+    ['outlives', 'far:'],
+  ])('the only gateway %s most of its LAN pool', async (fate, expected) => {
+    const { net, asker, far } = await start()
+    const added = await net.createNode({ join: far.member.name, plugins: [catalog({ datacenter: 'far' })] })
+    far.member.catalog.register({ name: 'api', replicate: true })
+    await net.advance(2000)
+    const seen = collect(asker.watch('api', { datacenter: 'far' }))
+    if (fate === 'outlives') for (const node of [far.member, added]) net.crash(node)
+    else net.partition([far.gateways[0].lan], [far.member, added])
+    await net.advance(60_000)
+    expect(summary(seen.at(-1))).toBe(expected)
+    expect(seen.length).toBe(fate === 'outlives' ? 2 : 1)
   })
 
   test.each([0, 1])('local gateway %i loses the WAN, and members change to the other one', async (index) => {

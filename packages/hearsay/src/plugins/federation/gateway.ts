@@ -49,7 +49,7 @@ export class Gateway {
     this.#wan = wan
     this.#handlers = handlers
     this.#directory = new WanDirectory(wan, catalog.view.datacenter)
-    this.#guard = new ServingGuard(context, catalog)
+    this.#guard = new ServingGuard(context, catalog, timing.expireAfterMs)
     this.#feeds = new ScopeCache(host)
     this.mirrors = new ScopeCache(host)
     this.pool = new GatewayPool(host, wan, (datacenter) => this.#directory.gatewaysOf(datacenter))
@@ -62,8 +62,9 @@ export class Gateway {
     lan.handle(METHODS.pull, (payload, { signal }) => this.#pull(payload, signal, false))
     lan.handle(METHODS.call, (payload, request) => this.#call(payload, request, false))
     lan.handle(METHODS.list, () => {
-      this.#directory.assertJoined()
-      return DATACENTERS.encode(this.datacenters())
+      const [local, ...remote] = this.datacenters() as [Datacenter, ...Datacenter[]]
+      if (remote.length === 0) this.#directory.assertJoined()
+      return DATACENTERS.encode([this.#directory.isJoined ? local : { ...local, state: 'syncing' }, ...remote])
     })
     const wanHandlers: Readonly<Record<string, RequestHandler>> = {
       [METHODS.ping]: () => {},
@@ -107,6 +108,8 @@ export class Gateway {
         'check its gateways and the WAN link; if it is gone for good, remove its gateways from the WAN pool'
       return [{ code: 'ERR_DATACENTER_UNREACHABLE', message, advice }]
     })
+    for (const finding of this.#wan.findings())
+      if (finding.code === 'ERR_NO_SEED') findings.push({ ...finding, message: `WAN pool: ${finding.message}` })
     const own = this.#catalog.view.instances(GATEWAY_SERVICE).map(({ meta }) => meta['wan'])
     const foreign = local.gateways.filter((name) => !own.includes(name))
     if (foreign.length === 0 || !this.#catalog.isReady) return findings

@@ -132,7 +132,9 @@ function lookups(context: Context, catalog: Catalog, remote: RemoteCatalogs): Om
   return {
     async datacenters(options = {}) {
       context.assertOpen()
-      return remote.list(timeoutOf(options, CALL_TYPES), options.signal)
+      const listed = await remote.list(timeoutOf(options, CALL_TYPES), options.signal)
+      if (listed[0]?.state !== 'syncing') return listed
+      throw new HearsayError('ERR_NOT_CAUGHT_UP', 'the gateway may not know all datacenters yet: check its WAN seeds')
     },
     async discover(name, query = {}) {
       const timeoutMs = checkQuery(name, query, true)

@@ -20,6 +20,8 @@ export class RemoteCatalogs {
   readonly mirrors: ScopeCache<Mirror>
   /** Why the last attempt to list the datacenters failed, if it did. */
   listError: HearsayError | undefined
+  /** Whether the gateway may not know all datacenters yet. */
+  isListPartial = false
   readonly #context: Context
   readonly #catalog: Catalog
   readonly #mirrorContext: MirrorContext
@@ -82,7 +84,9 @@ export class RemoteCatalogs {
     const { host } = this.#context
     this.#isListing = true
     try {
-      const listed = (await this.list(10_000)).slice(1).map((datacenter) => ({ ...datacenter, listedAt: host.now() }))
+      const [local, ...others] = await this.list(10_000)
+      this.isListPartial = local?.state === 'syncing'
+      const listed = others.map((datacenter) => ({ ...datacenter, listedAt: host.now() }))
       // A gateway that has restarted, or has left, does not list datacenters that still exist.
       const oldest = host.now() - this.#mirrorContext.timing.expireAfterMs - LIST_INTERVAL_MS
       const names = new Set(listed.map(({ name }) => name))

@@ -1,66 +1,109 @@
+import { parseAddress } from '../../base/address.ts'
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { HearsayError } from '../../base/errors.ts'
+import type { Member } from '../../node/api.ts'
+import type { MissingMembers } from '../../protocols/sampling/rendezvous/witness.ts'
 import type { Catalog } from '../catalog/api.ts'
+import { trackMissingMembers } from '../rendezvous/missing-members.ts'
 import type { Context } from '../shared/context.ts'
-import { GATEWAY_SERVICE, MAX_WITNESSES } from './wire.ts'
+import { GATEWAY_SERVICE, MAX_DATACENTERS, MAX_WITNESSES } from './wire.ts'
 
-/** How long a restarted gateway waits for its LAN pool to find it. Members retry every 30 seconds. */
-const REJOIN_MS = 45_000
-/** How long it then waits for the services of the members, and for its own. */
+/** How long a gateway waits for the services of a new member, and for its own. */
 const SETTLE_MS = 3000
+/** A witness has the form `INSTANCE ADDRESS NAME`. */
+const WITNESS = /^([0-9a-f]{12}) (\S{1,64}:\d{1,5}) (.{1,128})$/s
 
 /**
  * Decides whether a gateway's catalog is good enough to stand for its datacenter. Nodes that restart together can form a
- * pool of their own, whose catalog is ready but empty. So callers name witnesses: the instance ids of some members that
- * the LAN pool had when it last answered them. A gateway that has just started serves only once it has one of those.
+ * pool of their own, whose catalog is ready but empty. So callers name witnesses: some members that the LAN pool had when
+ * it last answered them. A gateway that has just started serves once it has one of those, or evidence that they are gone.
  */
 export class ServingGuard {
   readonly #context: Context
   readonly #catalog: Catalog
   readonly #startedAt: number
+  readonly #maxWaitMs: number
+  readonly #missing: MissingMembers
   /** By the instance id of each live member: the time from which the catalog is taken to have its services. */
   #settledAt = new Map<string, number>()
+  #live: readonly Member[] = []
+  /** The witnesses whose addresses have refused a connection. */
+  readonly #exited = new BoundedMap<string, true>(MAX_DATACENTERS)
+  /** The witnesses whose addresses have been tried since the last update. */
+  readonly #tried = new Set<string>()
   #isCutOff = false
 
-  constructor(context: Context, catalog: Catalog) {
+  /** @param maxWaitMs - When silent members are taken for failed. The callers' copies have expired by then. */
+  constructor(context: Context, catalog: Catalog, maxWaitMs: number) {
     this.#context = context
     this.#catalog = catalog
     this.#startedAt = context.host.elapsed()
-    context.hook('start', () => {
-      // `catalog.isReady` waits for the members that the node has when it joins.
-      void context.node.ready.then(() => (this.#settledAt = new Map(this.#live().map((id) => [id, 0]))))
-    })
+    this.#maxWaitMs = maxWaitMs
+    this.#missing = trackMissingMembers(context)
+    // `catalog.isReady` waits for the members that the node has when it joins.
+    context.hook('start', () => void context.node.ready.then(() => this.#readMembers(() => 0)))
   }
 
   /** The witnesses to send to a caller, this node first. */
   get witnesses(): string[] {
-    return [...new Set([this.#context.node.instance, ...this.#settledAt.keys()])].slice(0, MAX_WITNESSES)
+    const members = this.#live.toSorted((a, b) => Number(b.self) - Number(a.self)).slice(0, MAX_WITNESSES)
+    return members.map(({ instance, address, name }) => `${instance} ${address} ${name}`)
   }
 
   /** @param siblings - The live gateways of this datacenter in the WAN pool. */
   update(siblings: readonly string[]): void {
-    const statuses = this.#context.node.members().map(({ status }) => status)
-    const alive = statuses.filter((status) => status === 'alive').length
-    const settledAt = this.#context.host.elapsed() + SETTLE_MS
-    this.#settledAt = new Map(this.#live().map((id) => [id, this.#settledAt.get(id) ?? settledAt]))
+    const { host } = this.#context
+    this.#readMembers((instance) => this.#settledAt.get(instance) ?? host.elapsed() + SETTLE_MS)
+    this.#tried.clear()
     const isSplit = this.#catalog.view
       .instances(GATEWAY_SERVICE)
       .some(({ status, meta }) => status === 'critical' && siblings.includes(meta['wan'] ?? ''))
-    this.#isCutOff = isSplit && alive < statuses.filter((status) => status === 'failed' || status === 'suspect').length
+    const missing = this.#missing.list().filter(({ since }) => isSplit || host.now() - since < this.#maxWaitMs)
+    this.#isCutOff = missing.length > this.#context.node.members().filter(({ status }) => status === 'alive').length
+    if (this.#isCutOff) for (const { name } of missing) this.#missing.check(name)
   }
 
-  /** @throws {HearsayError} `ERR_NOT_CAUGHT_UP`, or `ERR_UNAVAILABLE` if another gateway sees more of the LAN pool. */
+  /** @throws {HearsayError} `ERR_NOT_CAUGHT_UP`, or `ERR_UNAVAILABLE` if most of the LAN pool is missing. */
   check(witnesses: readonly string[] = []): void {
-    const { host, node } = this.#context
+    const { node } = this.#context
     if (this.#isCutOff) throw new HearsayError('ERR_UNAVAILABLE', `gateway ${node.name} is cut off from its LAN pool`)
-    // A single witness was the only member, so there is nobody to wait for.
-    const waitMs = witnesses.length === 0 ? 0 : witnesses.length === 1 ? SETTLE_MS : REJOIN_MS
-    const servesAt = Math.min(this.#startedAt + waitMs, ...witnesses.map((id) => this.#settledAt.get(id) ?? Infinity))
-    if (!this.#catalog.isReady || host.elapsed() < servesAt)
+    if (!this.#catalog.isReady || !this.#isInPoolOf(witnesses))
       throw new HearsayError('ERR_NOT_CAUGHT_UP', `gateway ${node.name} does not have its datacenter's catalog yet`)
   }
 
-  #live(): string[] {
-    const live = this.#context.node.members().filter(({ status }) => status === 'alive' || status === 'suspect')
-    return live.flatMap(({ instance }) => instance ?? [])
+  #isInPoolOf(witnesses: readonly string[]): boolean {
+    const now = this.#context.host.elapsed()
+    const isSettled = (instance = ''): boolean => now >= (this.#settledAt.get(instance) ?? Infinity)
+    const uptimeMs = now - this.#startedAt
+    if (witnesses.length === 0 || uptimeMs >= this.#maxWaitMs) return true
+    if (witnesses.some((witness) => isSettled(witness.slice(0, 12)))) return true
+    const gateways = this.#catalog.view.instances(GATEWAY_SERVICE).map(({ node }) => node.name)
+    let [silent, returned] = [0, 0]
+    for (const witness of witnesses) {
+      const [, , address = '', name = ''] = WITNESS.exec(witness) ?? []
+      const successor = this.#live.find((member) => member.name === name || member.address === address)
+      if (successor !== undefined && !isSettled(successor.instance)) return false
+      if (successor === undefined) silent += Number(!this.#hasExited(witness, address, name))
+      else returned += Number(!gateways.includes(successor.name))
+    }
+    // A single witness was the only member. Other members that have returned show that the whole pool has restarted.
+    return uptimeMs >= SETTLE_MS && (silent === 0 || witnesses.length === 1 || returned > silent)
+  }
+
+  #hasExited(witness: string, address: string, node: string): boolean {
+    if (this.#exited.has(witness) || this.#context.node.member(node)?.status === 'left') return true
+    if (address === '' || this.#tried.has(witness) || this.#tried.size >= 2 * MAX_WITNESSES) return false
+    this.#tried.add(witness)
+    const { host, port } = parseAddress(address)
+    const peer = this.#context.host.network.book.internText(host, port)
+    const { layer } = this.#context.membership.swim
+    if (peer !== undefined) this.#context.run(() => layer.checkExit({ node, peer }, () => this.#exited.set(witness, true)))
+    return false
+  }
+
+  #readMembers(settledAt: (instance: string) => number): void {
+    const isLive = ({ status, instance }: Member): boolean => instance !== undefined && (status === 'alive' || status === 'suspect')
+    this.#live = this.#context.node.members().filter(isLive)
+    this.#settledAt = new Map(this.#live.map(({ instance = '' }) => [instance, settledAt(instance)]))
   }
 }

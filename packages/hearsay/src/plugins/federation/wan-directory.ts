@@ -8,17 +8,18 @@ const ROLE = 'gateway'
 
 /** The datacenters of the WAN pool and their gateways, from the members' tags. */
 export class WanDirectory {
+  /** Until the WAN node is ready, there may be datacenters that it does not know. */
+  isJoined = false
   readonly #wan: WanNode
   readonly #local: string
   /** A datacenter stays here after its gateways have gone, until {@link forgetIfGone}. */
   readonly #gateways = new Map<string, Member[]>()
   #members: readonly Member[] = []
-  #hasTriedSeeds = false
 
   constructor(wan: WanNode, local: string) {
     this.#wan = wan
     this.#local = local
-    void wan.seedsTried.then(() => (this.#hasTriedSeeds = true))
+    void wan.ready.then(() => (this.isJoined = true))
   }
 
   /** Marks the WAN node as a gateway of the local datacenter. */
@@ -53,9 +54,9 @@ export class WanDirectory {
     return this.#read().get(datacenter)?.length === 0 && this.#gateways.delete(datacenter)
   }
 
-  /** @throws {HearsayError} `ERR_NOT_CAUGHT_UP` until the WAN node has tried its seeds. */
+  /** @throws {HearsayError} `ERR_NOT_CAUGHT_UP` until the WAN node is ready. */
   assertJoined(): void {
-    if (!this.#hasTriedSeeds)
+    if (!this.isJoined)
       throw new HearsayError('ERR_NOT_CAUGHT_UP', `gateway ${this.#wan.name} has not joined the WAN pool yet`)
   }
 

@@ -67,7 +67,7 @@ export interface Chunk {
 export interface Pulled extends Chunk {
   readonly heldMs: number
   readonly ageMs: number
-  /** The instance ids of some members of the gateway's LAN pool. A remote gateway returns them with its requests. */
+  /** Some members of the gateway's LAN pool. A remote gateway returns them with its requests. */
   readonly witnesses?: readonly string[] | undefined
 }
 
@@ -143,7 +143,7 @@ export const CALL: PayloadCodec<Call> = codecOf(
 export const OUTCOME: PayloadCodec<Outcome> = codecOf(
   record<Outcome>({ gateway: TEXT, payload: BYTES, error: optional(record({ code: TEXT, message: TEXT })) }),
 )
-/** The response to `list`. */
+/** The response to `list`. The first item is the local datacenter, which is `syncing` if the list may be incomplete. */
 export const DATACENTERS: PayloadCodec<readonly Datacenter[]> = codecOf(
   list(
     record<Datacenter>({
