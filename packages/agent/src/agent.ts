@@ -108,6 +108,7 @@ export class Agent implements AsyncDisposable {
     this.#metrics = new AgentMetrics(node, this.#dns.stats, options.metricsCompat)
     this.#servers = new AgentServers(options, {
       node,
+      wan,
       stores: this.#stores,
       readiness: this.#readiness,
       metrics: this.#metrics,
@@ -401,12 +402,12 @@ function namesByStatus(members: readonly Member[]): StatusResponse['members'] {
  * Returns where rotated keys are saved. The name depends on the configured keys, so that configuring a new key, as after a
  * leak, takes effect instead of being overridden by the saved ones.
  */
-function defaultKeyring({ dataDir, key = [] }: AgentOptions): string | undefined {
+function defaultKeyring(dataDir: string | undefined, name: string, key: AgentOptions['key'] = []): string | undefined {
   const keys = [key]
     .flat()
     .map((each: unknown) => (isUint8Array(each) ? Buffer.from(each).toString('base64') : String(each).trim()))
   if (dataDir === undefined || keys.length === 0) return undefined
-  return join(dataDir, `.keyring-${createHash('sha256').update(keys.join()).digest('hex').slice(0, 8)}`)
+  return join(dataDir, `${name}-${createHash('sha256').update(keys.join()).digest('hex').slice(0, 8)}`)
 }
 
 /** Cannot collide with a store, because store directories never start with a dot. */
@@ -438,12 +439,12 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   const plugins = [...strongStorePlugins(options), storeInvitations(), kvPeers()]
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
-  const { keyring = defaultKeyring(options) } = options
+  const { keyring = defaultKeyring(dataDir, '.keyring', options.key) } = options
   const revocations = options.strict?.revocations ?? (dataDir === undefined ? undefined : join(dataDir, '.revocations'))
   const strict = options.strict && { ...options.strict, revocations }
   const saved = await loadServices(options)
   const log = new RecentLog(logger)
-  const wan = await startWanNode(options, log)
+  const wan = await startWanNode(options, defaultKeyring(dataDir, '.wan-keyring', options.wan?.key), log)
   const node = await createNode({
     ...toNodeOptions(options, plugins, wan),
     snapshot,

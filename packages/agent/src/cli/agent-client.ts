@@ -206,17 +206,17 @@ export class AgentClient {
   }
 
   /** @param reveal - Whether to return the keys themselves instead of their fingerprints. */
-  keys(reveal: boolean): Promise<KeysResponse> {
-    return this.#request('GET', `keys?reveal=${reveal}`)
+  keys(reveal: boolean, wan = false): Promise<KeysResponse> {
+    return this.#request('GET', withQuery('keys', { reveal: String(reveal), ...poolQuery(wan) }))
   }
 
-  changeKeys(action: 'install' | 'use' | 'remove', body: object): Promise<KeysResponse> {
-    return this.#request('POST', `keys/${action}`, body)
+  changeKeys(action: 'install' | 'use' | 'remove', body: object, wan = false): Promise<KeysResponse> {
+    return this.#request('POST', withQuery(`keys/${action}`, poolQuery(wan)), body)
   }
 
   /** Rotates the cluster key, and yields each step. */
-  rotateKeys(body: object): AsyncGenerator<RotationLine> {
-    return this.#stream('keys/rotate', { method: 'POST', body })
+  rotateKeys(body: object, wan = false): AsyncGenerator<RotationLine> {
+    return this.#stream(withQuery('keys/rotate', poolQuery(wan)), { method: 'POST', body })
   }
 
   evidence(): Promise<EvidenceResponse> {
@@ -452,6 +452,10 @@ function toNativeError(text: string): CliError | undefined {
   const { code, message }: Partial<ErrorResponse['error']> = body?.error ?? {}
   if (typeof code !== 'string' || typeof message !== 'string') return undefined
   return new CliError(EXIT_CODES[code] ?? EXIT.failed, escapeForTerminal(message))
+}
+
+function poolQuery(wan: boolean): Query {
+  return wan ? { wan: 'true' } : {}
 }
 
 function withQuery(path: string, query: Query): string {

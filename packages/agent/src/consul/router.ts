@@ -30,6 +30,7 @@ const STATUS_CODES: Readonly<Record<string, number>> = {
   ERR_ABORTED: 503,
   ERR_CLOSED: 503,
   ERR_NOT_CAUGHT_UP: 503,
+  ERR_TIMEOUT: 503,
   ERR_UNAVAILABLE: 503,
 }
 

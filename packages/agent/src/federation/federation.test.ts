@@ -1,5 +1,8 @@
 import { Resolver } from 'node:dns/promises'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Agent, type AgentOptions, createAgent } from '../agent.ts'
 import { agentOptions } from '../config/agent-options.ts'
@@ -146,4 +149,22 @@ test('the settings of a gateway are validated before a port is bound', async () 
   await expect(createAgent({ federation: { dnsFailover: ['No Name'] } })).rejects.toMatchObject({
     code: 'ERR_BAD_OPTION',
   })
+})
+
+test('the key of the WAN pool is rotated without a restart, and survives one', async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'hearsay-wan-key-'))
+  const wan = { bind: '127.0.0.1:0', key: Buffer.alloc(32, 1).toString('base64') }
+  const a = await start('a', 'dc3', { wan })
+  const options = { dataDir, wan: { ...wan, join: a.wan?.address } }
+  const b = await start('b', 'dc4', options)
+  await b.wan?.ready
+  const before = a.wan?.keys.ring
+  const headers = { authorization: `Bearer ${a.token}`, 'content-type': 'application/json' }
+  const url = `http://${a.httpAddress}/v1/hearsay/keys/rotate?wan=true`
+  expect(await text(fetch(url, { method: 'POST', headers, body: '{}' }))).toMatch(/^200 .*"removed"/s)
+  expect(a.wan?.keys.ring).not.toEqual(before)
+  await b.close()
+  const restarted = await start('b', 'dc4', options)
+  onTestFinished(() => restarted.close().then(() => rmSync(dataDir, { recursive: true })))
+  expect(restarted.wan?.keys.ring).toEqual(a.wan?.keys.ring)
 })

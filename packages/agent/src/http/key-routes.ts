@@ -1,24 +1,32 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { HearsayNode } from 'hearsay'
-import { keyBody, keysQuery, rotateBody } from './bodies.ts'
+import { keyBody, keyChangeQuery, keysQuery, rotateBody } from './bodies.ts'
 import type { KeysResponse, RotationLine } from './key-responses.ts'
 import { LineStream } from './line-stream.ts'
+import { RequestError } from './request-error.ts'
 import { SCHEMA } from './responses.ts'
 import { validate } from './validate.ts'
 
-/** Adds the routes for listing and changing the cluster's encryption keys. */
-export function addKeyRoutes(http: FastifyInstance, { keys }: HearsayNode): void {
+/** Adds the routes for listing and changing the encryption keys of the cluster, or of a gateway's WAN pool. */
+export function addKeyRoutes(http: FastifyInstance, lan: HearsayNode, wanNode: HearsayNode | undefined): void {
+  const keysOf = ({ wan }: { readonly wan: 'true' | 'false' }): HearsayNode['keys'] => {
+    const pool = wan === 'true' ? wanNode : lan
+    if (pool !== undefined) return pool.keys
+    throw new RequestError(409, 'ERR_UNSUPPORTED', 'this agent is not a gateway: send the request to one that has wanBind')
+  }
   http.get('/v1/hearsay/keys', (request): Promise<KeysResponse> => {
-    const { reveal } = validate(keysQuery, request.query)
-    return keys.list({ reveal: reveal === 'true' }).then((report) => ({ schema: SCHEMA, ...report }))
+    const { reveal, wan } = validate(keysQuery, request.query)
+    return keysOf({ wan }).list({ reveal: reveal === 'true' }).then((report) => ({ schema: SCHEMA, ...report }))
   })
   for (const action of ['install', 'use', 'remove'] as const) {
     http.post(`/v1/hearsay/keys/${action}`, (request): Promise<KeysResponse> => {
       const { key, authorization } = validate(keyBody, request.body)
+      const keys = keysOf(validate(keyChangeQuery, request.query))
       return keys[action](key, { authorization }).then((report) => ({ schema: SCHEMA, ...report }))
     })
   }
   http.post('/v1/hearsay/keys/rotate', (request, reply) => {
+    const keys = keysOf(validate(keyChangeQuery, request.query))
     return sendSteps(keys.rotate(validate(rotateBody, request.body)), reply)
   })
 }

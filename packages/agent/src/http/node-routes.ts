@@ -40,6 +40,8 @@ import { validate } from './validate.ts'
 /** The parts of the agent that the HTTP routes use. */
 export interface RouteTarget extends MonitorTarget, ControlTarget {
   readonly node: AgentNode
+  /** The node in the WAN pool, if the agent is a gateway. */
+  readonly wan?: HearsayNode | undefined
   readonly stores: AgentStores
   readonly dns: DnsServer
   kv(): KvTarget
@@ -86,7 +88,7 @@ export function addNodeRoutes(http: FastifyInstance, agent: RouteTarget): void {
   addTagRoutes(http, agent)
   addDiagnosisRoutes(http, agent)
   addTopicRoutes(http, agent.node)
-  addKeyRoutes(http, agent.node)
+  addKeyRoutes(http, agent.node, agent.wan)
   addEvidenceRoutes(http, agent.node)
   addCoordinateRoutes(http, agent.node)
   addQuarantineRoutes(http, agent.node)

@@ -27,6 +27,9 @@ import {
 } from './store-responses.ts'
 import { validate } from './validate.ts'
 
+/** A replica that has not synced yet cannot tell that a key is absent, or that a list is complete. */
+const SYNC_WAIT = { timeoutMs: 1000 }
+
 /** Adds the routes for reading, writing, watching and comparing replicated stores. */
 export function addStoreRoutes(http: FastifyInstance, node: HearsayNode, stores: AgentStores): void {
   http.get(
@@ -40,7 +43,10 @@ export function addStoreRoutes(http: FastifyInstance, node: HearsayNode, stores:
   addKeyRoutes(http, stores)
   http.get('/v1/hearsay/store/entries', (request, reply) => {
     const { store, prefix } = validate(entriesQuery, request.query)
-    return stores.useExistingOrDefault(store, (open) => sendLines(toEntryLines(open.entries(prefix)), reply))
+    return stores.useExistingOrDefault(store, async (open) => {
+      await open.ready(SYNC_WAIT)
+      return sendLines(toEntryLines(open.entries(prefix)), reply)
+    })
   })
   http.get('/v1/hearsay/store/watch', (request, reply) => {
     const { store, prefix, since } = validate(watchQuery, request.query)
@@ -76,7 +82,8 @@ function addKeyRoutes(http: FastifyInstance, stores: AgentStores): void {
   })
 }
 
-function read(store: ReplicatedStore, key: string): EntryResponse {
+async function read(store: ReplicatedStore, key: string): Promise<EntryResponse> {
+  if (store.get(key) === undefined) await store.ready(SYNC_WAIT)
   const entry = store.get(key)
   if (entry !== undefined) return { schema: SCHEMA, ...toEntryLine(key, entry) }
   throw new RequestError(404, 'ERR_NO_SUCH_KEY', `key "${key}" not found in store "${store.name}"`)

@@ -149,7 +149,7 @@ describe.concurrent('agents in Kubernetes', () => {
     const importer = await world.agent('west', await world.serve(west), { expireAfterMs: 1000 })
     await untilRouted(west, '10.1.0.1')
     server.setDown(true)
-    await until(() => [west.service(WEB), healthy(importer)], [undefined, []])
+    await until(() => [routesOf(west.slices, WEB), healthy(importer)], [[], []])
     context.expect(importer.status().warnings.map(({ code }) => code)).toContain('ERR_KUBERNETES_STALE')
     server.setDown(false)
     await untilRouted(west, '10.1.0.1')
@@ -245,6 +245,32 @@ describe.concurrent('agents in Kubernetes', () => {
     await until(() => routesOf(cluster.slices, 'db'), ['tcp-5432 !10.5.0.1 5432'])
     machine.node.catalog.deregister('db')
     await until(() => cluster.service('db'), undefined)
+  })
+
+  it('remove the last tagged service if it was removed while the importer was down', async (context) => {
+    const [world, cluster] = [new World(context), new FakeCluster()]
+    const server = await world.serve(cluster)
+    const machine = await world.agent('machine')
+    const importer = await world.agent('a', server)
+    machine.node.catalog.register({ name: 'db', address: '10.5.0.1', port: 5432, tags: ['kubernetes-import'] })
+    await until(() => routesOf(cluster.slices, 'db'), ['tcp-5432 10.5.0.1 5432'])
+    await importer.leave()
+    machine.node.catalog.deregister('db')
+    await world.agent('a', server)
+    await until(() => cluster.service('db'), undefined)
+  })
+
+  it('leave the tagged services to the importer that sees more members, if they cannot gossip', async (context) => {
+    const [large, small, cluster] = [new World(context), new World(context), new FakeCluster()]
+    const server = await large.serve(cluster)
+    const db = { name: 'db', port: 1, tags: ['kubernetes-import'] }
+    await large.agent('b', server)
+    ;(await large.agent('machine')).node.catalog.register({ ...db, address: '10.5.0.1' })
+    await until(() => routesOf(cluster.slices, 'db'), ['tcp-1 10.5.0.1 1'])
+    const isolated = await small.agent('a', server)
+    isolated.node.catalog.register({ ...db, address: '10.5.0.2' })
+    await until(() => findings(isolated), /ERR_KUBERNETES_CONFLICT: dc1\/catalog: the importer b/)
+    await until(() => routesOf(cluster.slices, 'db'), ['tcp-1 10.5.0.1 1'])
   })
 
   it('keep the imports from another datacenter for their own period when the gateway is lost', async (context) => {

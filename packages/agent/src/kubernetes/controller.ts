@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Finding } from 'hearsay'
+import type { Finding, HearsayNode } from 'hearsay'
 import { errorMessage } from 'hearsay/internal/base'
 import type { CatalogApi, DatacenterImport, FederationApi } from 'hearsay/plugins'
 import { ApiServer } from './api-server.ts'
@@ -11,11 +11,12 @@ import { ObjectCache } from './object-cache.ts'
 import { type ClusterState, isManaged, keyOf, type KubeService, type KubeSlice, serviceKeyOf } from './objects.ts'
 import type { KubernetesSettings } from './options.ts'
 import { problem } from './problems.ts'
-import { readSources } from './sources.ts'
+import { Rivals } from './rivals.ts'
+import { readSources, type Source } from './sources.ts'
 import { Writer } from './writer.ts'
 
 /** The parts of the agent's node that the controller uses. */
-export type CatalogNodeApi = CatalogApi & FederationApi & { readonly name: string }
+export type CatalogNodeApi = CatalogApi & FederationApi & Pick<HearsayNode, 'name' | 'member' | 'members'>
 
 /** The catalog service by which the agents of a cluster find each other. */
 const AGENTS = 'hearsay-kubernetes'
@@ -23,6 +24,8 @@ const API_SERVICE = 'default/kubernetes'
 const BATCH_MS = 100
 const HANDOVER_MS = 500
 const TICK_MS = 2000
+/** How long the services of a member may take to arrive in a catalog that was ready before the member joined. */
+const SETTLE_MS = 5000
 const MAX_PROBLEMS = 50
 
 /** Starts a controller, which runs until the signal aborts. It does not wait for the API server. */
@@ -55,7 +58,9 @@ export class Controller {
     if (slice === undefined || (service !== undefined && isExported(service))) this.#onClusterChange()
     else if (isManaged('endpointslices', slice)) this.#schedule()
   })
-  readonly #hasOffered = new Set<string>()
+  readonly #rivals: Rivals
+  /** By source of tagged services: the time from which it is believed if it has none. */
+  readonly #trustedAt = new Map<string, number>()
   #remote: readonly DatacenterImport[] = []
   #staleSince: ReadonlyMap<string, number> = new Map()
   #isExportDue = true
@@ -76,6 +81,7 @@ export class Controller {
     this.#warn = warn
     this.#signal = signal
     this.#exporter = new Exporter(node.catalog, settings.expireAfterMs)
+    this.#rivals = new Rivals(node, settings.expireAfterMs / 2)
     this.#writer = new Writer(api, () => this.#schedule())
     if (signal.aborted) return
     const unsubscribe = node.catalog.view.subscribe(() => this.#schedule())
@@ -182,18 +188,26 @@ export class Controller {
           namespace,
         ),
       )
-    // A catalog can be ready and yet empty: after a seed has restarted, and before the other members have found it again.
-    const sources = datacenters
-      .flatMap((datacenter) => datacenter.sources)
-      .filter(({ name, offers }) => {
-        if (offers.length > 0) this.#hasOffered.add(name)
-        return !name.endsWith('/catalog') || this.#hasOffered.has(name)
-      })
+    const local = `${view.datacenter}/catalog`
+    const rivals = this.#rivals.observe(state.slices, now)
+    const isKnown = ({ name, offers }: Source): boolean => {
+      if (name === local && rivals.some(({ isPreferred }) => isPreferred || offers.length === 0)) return false
+      if (offers.length > 0 || !name.endsWith('/catalog')) this.#trustedAt.set(name, now)
+      // The catalog of a first node is ready and yet empty after its restart, until the other members have found it.
+      else if (!this.#trustedAt.has(name) && (name !== local || this.#rivals.liveCount > 1))
+        this.#trustedAt.set(name, now + SETTLE_MS)
+      return now >= (this.#trustedAt.get(name) ?? Infinity)
+    }
+    const sources = datacenters.flatMap((datacenter) => datacenter.sources).filter(isKnown)
     const plan = planImports({ ...state, sources, now, expireAfterMs, staleSince: this.#staleSince })
     this.#staleSince = plan.staleSince
     if (!isImporter) return plan.problems.filter(({ code }) => code === 'ERR_KUBERNETES_CONFLICT')
-    this.#writer.submit(plan.writes, isStandby, now)
-    return [...plan.problems, ...datacenters.flatMap(({ problems }) => problems), ...this.#writer.problems]
+    this.#writer.submit(this.#rivals.sign(plan.writes), isStandby, now)
+    const splits = rivals.map(({ name }) => ({
+      ...problem('CONFLICT', `${local}: the importer ${name} also writes to this cluster, but is not a live member`),
+      advice: 'restore gossip between the agents; meanwhile the one that sees more members imports the tagged services',
+    }))
+    return [...splits, ...plan.problems, ...datacenters.flatMap(({ problems }) => problems), ...this.#writer.problems]
   }
 
   /** Warns once about each problem, when it appears. */

@@ -12,6 +12,9 @@ const CONFLICT = 'hearsay/conflict'
 /** For this long, a Service without slices may be the work in progress of an importer that knows more sources. */
 const NEW_MS = 30_000
 
+/** For this long, a Service whose endpoints have all expired is kept, and with it its cluster IP. */
+const KEEP_EXPIRED_MS = 86_400_000
+
 /** A request to the API server. A patch or a deletion applies only to the object's `resourceVersion`. */
 export interface Write {
   readonly verb: 'create' | 'patch' | 'delete'
@@ -42,13 +45,15 @@ export function planImports(input: ImportInput): ImportPlan {
   const plan: ImportPlan = { writes: [], problems: [], staleSince: new Map() }
   const managed = input.slices.filter((slice) => isManaged('endpointslices', slice))
   const retained = new Set<KubeSlice>()
+  const expired = new Set<KubeSlice>()
   for (const [source, slices] of groupBy(managed, sourceOf)) {
     if (sources.some(({ name }) => name === source)) continue
     const since = input.staleSince.get(source) ?? now
     plan.staleSince.set(source, since)
     const syncedAt = slices.reduce((latest, slice) => Math.max(latest, syncTimeOf(slice)), 0)
-    const isExpired = now - Math.max(since, syncedAt) >= expireAfterMs
-    if (!isExpired) for (const slice of slices) retained.add(slice)
+    const overdueMs = now - Math.max(since, syncedAt) - expireAfterMs
+    const isExpired = overdueMs >= 0
+    if (overdueMs < KEEP_EXPIRED_MS) for (const slice of slices) (isExpired ? expired : retained).add(slice)
     const outcome = isExpired ? 'have expired' : `are from ${new Date(syncedAt).toISOString()}, and will expire`
     if (isExpired || now - since >= expireAfterMs / 20)
       plan.problems.push(problem('STALE', `${source} is not synchronized: its imported endpoints ${outcome}`))
@@ -63,7 +68,11 @@ export function planImports(input: ImportInput): ImportPlan {
   for (const key of new Set([...offers.keys(), ...slicesOf.keys(), ...imported])) {
     const slices = slicesOf.get(key) ?? []
     const stale = slices.filter((slice) => retained.has(slice))
-    planService({ key, service: services.get(key), slices, stale, offers: offers.get(key) ?? [] }, input, plan)
+    const service = services.get(key)
+    const isOwn = service !== undefined && isManaged('services', service)
+    if (isOwn && !offers.has(key) && slices.length > 0 && slices.every((slice) => expired.has(slice)))
+      plan.writes.push(...slices.flatMap(removeEndpoints))
+    else planService({ key, service, slices, stale, offers: offers.get(key) ?? [] }, input, plan)
   }
   return plan
 }
@@ -125,6 +134,11 @@ function planService({ key, service, slices, stale, offers }: Import, input: Imp
     }
   }
   for (const slice of unused.values()) write('delete', 'endpointslices', slice)
+}
+
+function removeEndpoints({ metadata: { namespace, name, resourceVersion }, endpoints }: KubeSlice): Write[] {
+  const object = { metadata: { namespace, name, resourceVersion }, endpoints: [] }
+  return (endpoints?.length ?? 0) === 0 ? [] : [{ verb: 'patch', resource: 'endpointslices', object }]
 }
 
 function buildService({ namespace, name, headless, ports }: Definition, conflict: string | null): KubeService {

@@ -235,7 +235,7 @@ describe('the import', () => {
     expect(importer.plan().writes).toMatchObject([{ verb: 'delete' }])
   })
 
-  it('shows the age of a source that has disappeared, and expires it', () => {
+  it('shows the age of a source that has disappeared, expires its endpoints, and keeps its Service for a day', () => {
     const importer = new Importer()
     importer.settle(web('dc2', '10.2.0.1'))
     importer.now += EXPIRE_MS / 3
@@ -248,6 +248,13 @@ describe('the import', () => {
     ])
     expect(importer.cluster.slices[0]?.metadata.annotations?.['hearsay/synced-at']).toBe(syncedAt)
     importer.now += 1
+    const uid = importer.cluster.service(WEB)?.metadata.uid
+    expect(importer.settle()).toEqual([expect.stringContaining('its imported endpoints have expired')])
+    expect([importer.routes(), importer.cluster.service(WEB)?.metadata.uid]).toEqual([[], uid])
+    importer.settle(web('dc2', '10.2.0.2'))
+    expect([importer.routes(), importer.cluster.service(WEB)?.metadata.uid]).toEqual([['http 10.2.0.2 8080'], uid])
+    importer.settle()
+    importer.now += EXPIRE_MS + 86_400_000
     importer.settle()
     expect([importer.cluster.slices, importer.cluster.service(WEB)]).toEqual([[], undefined])
   })

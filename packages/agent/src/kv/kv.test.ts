@@ -133,6 +133,14 @@ describe('/v1/kv without a strong store', () => {
         text: expect.stringContaining('not joined') as string,
       })
   })
+
+  it('does not report the keys of other stores as missing either', async () => {
+    const a = await KvAgent.start('a', { join: '127.0.0.1:1', stores: { flags: {} } })
+    const headers = { authorization: `Bearer ${a.agent.token}` }
+    const get = (path: string) => fetch(`http://${a.agent.httpAddress}/v1/hearsay/${path}`, { headers })
+    for (const response of await Promise.all(['store?key=k', 'store/entries'].map(get)))
+      expect([response.status, await response.text()]).toEqual([504, expect.stringContaining('not joined')])
+  })
 })
 
 describe('agents with different stores', () => {

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError, type NodeWarning, type ReplicatedStore } from 'hearsay'
 import { loadLocalNodes } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
@@ -20,8 +20,9 @@ export interface ExternalParts {
 
 const STORE = 'hearsay.external-nodes'
 const SYNC_TIMEOUT_MS = 5000
-/** After this time, the agent answers without the external nodes, so that they cannot stop all service discovery. */
+/** An agent that is still waiting for the external nodes warns at this interval. */
 const LOAD_TIMEOUT_MS = 10_000
+const RETRY_MS = 2000
 const PEER_TIMEOUT_MS = 2000
 
 /**
@@ -77,12 +78,15 @@ export class ExternalNodes {
   }
 
   async #load(): Promise<void> {
-    try {
-      const store = await this.#open()
-      await store.ready({ signal: AbortSignal.timeout(LOAD_TIMEOUT_MS) })
-      this.#refreshAll(store) // the watch may not have delivered them yet
-    } catch (error) {
-      this.#report('receive them at startup, so answers lack them until they arrive', error)
+    while (!this.#node.isClosed) {
+      try {
+        const store = await this.#open()
+        await store.ready({ timeoutMs: LOAD_TIMEOUT_MS })
+        return this.#refreshAll(store) // the watch may not have delivered them yet
+      } catch (error) {
+        this.#report('receive them at startup, so this agent does not answer from its catalog yet', error)
+        if ((error as HearsayError).code !== 'ERR_TIMEOUT') await sleep(RETRY_MS, undefined, { ref: false })
+      }
     }
   }
 

@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { HearsayError } from 'hearsay'
+import { afterAll, describe, expect, it, vi } from 'vitest'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Agent, type AgentOptions, createAgent } from '../index.ts'
 
@@ -145,6 +146,20 @@ describe.concurrent('external nodes', () => {
     const a = await start('a')
     await call(a, 'PUT catalog/register', rds('pg'))
     const b = await start('b', { join: a.node.address })
+    await b.node.catalog.ready()
+    expect(listed(b)).toBe('pg')
+  })
+
+  it('keep the catalog of a new agent from being ready until its store can be opened', async () => {
+    const a = await start('a')
+    await call(a, 'PUT catalog/register', rds('pg'))
+    const b = await createAgent({ name: 'b', bind: '127.0.0.1:0', http: '127.0.0.1:0', join: '127.0.0.1:1' })
+    running.push(b)
+    const open = vi.spyOn(b.node, 'store').mockRejectedValue(new HearsayError('ERR_DISK_FULL', 'the disk is full'))
+    await b.node.join(a.node.address)
+    await waitUntil('b warns', () => b.status().warnings.some(({ message }) => message.includes('at startup')))
+    expect(await call(b, 'GET catalog/service/pg')).toMatch(/^503 .*the external nodes have not arrived/)
+    open.mockRestore()
     await b.node.catalog.ready()
     expect(listed(b)).toBe('pg')
   })

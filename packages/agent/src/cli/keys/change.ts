@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import { addClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
 import { readPayload } from '../read-payload.ts'
-import { OPERATOR_KEY_OPTION, type OperatorOptions, signedChange } from './operator-key.ts'
+import { OPERATOR_KEY_OPTION, type OperatorOptions, signedChange, WAN_OPTION } from './operator-key.ts'
 import { assertAllSucceeded } from './print-report.ts'
 
 /** `hearsay keys add`. */
@@ -33,10 +33,12 @@ function changeCommand(name: string, action: 'install' | 'use' | 'remove', descr
     .description(description)
     .argument('<KEY>', `${format}; "-" reads standard input, which keeps the key out of the process list`)
     .option(...OPERATOR_KEY_OPTION)
+    .option(...WAN_OPTION)
     .action(async (key: string, options: OperatorOptions) => {
       const { client, output } = createContext(options)
       const text = (await readPayload(key)).toString().trim()
-      const response = await client.changeKeys(action, await signedChange(client, action, text, options.operatorKey))
+      const body = await signedChange(client, action, text, options.operatorKey)
+      const response = await client.changeKeys(action, body, options.wan)
       if (output.mode === 'json') output.json(response)
       else output.rows(['RESPONDED', 'OF'], [[String(response.answered), String(response.expected)]])
       assertAllSucceeded(response)

@@ -1,10 +1,11 @@
 import { Command } from 'commander'
-import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
+import { addClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
+import { type PoolOptions, WAN_OPTION } from './operator-key.ts'
 import { assertAllSucceeded, printKeys } from './print-report.ts'
 
-interface ListOptions extends ClientOptions {
+interface ListOptions extends PoolOptions {
   readonly reveal?: boolean
 }
 
@@ -13,6 +14,7 @@ export function listCommand(): Command {
   const command = new Command('list')
     .description('list the fingerprints of the keys installed on the members')
     .option('--reveal', 'print the secret keys instead of their fingerprints')
+    .option(...WAN_OPTION)
     .action(list)
   return examples(addClientOptions(command), ['hearsay keys list', 'hearsay keys list --reveal --json'])
 }
@@ -21,20 +23,21 @@ export function listCommand(): Command {
 export function verifyCommand(): Command {
   const command = new Command('verify')
     .description('check that all members respond and have the same single key')
+    .option(...WAN_OPTION)
     .action(verify)
   return examples(addClientOptions(command), ['hearsay keys verify && echo good'])
 }
 
 async function list({ reveal = false, ...options }: ListOptions): Promise<void> {
   const { client, output } = createContext(options)
-  const response = await client.keys(reveal)
+  const response = await client.keys(reveal, options.wan)
   printKeys(output, response)
   assertAllSucceeded(response)
 }
 
-async function verify(options: ClientOptions): Promise<void> {
+async function verify(options: PoolOptions): Promise<void> {
   const { client, output } = createContext(options)
-  const response = await client.keys(false)
+  const response = await client.keys(false, options.wan)
   printKeys(output, response)
   assertAllSucceeded(response)
   const [count, ...others] = Object.values(response.keys)

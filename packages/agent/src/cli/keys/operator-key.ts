@@ -4,8 +4,16 @@ import type { ClientOptions } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { readValue } from '../read-payload.ts'
 
+/** The options of a command that lists or changes keys. */
+export interface PoolOptions extends ClientOptions {
+  readonly wan?: boolean
+}
+
+/** The flag and description of that option. */
+export const WAN_OPTION = ['--wan', 'the keys of the WAN pool; the agent must be a gateway'] as const
+
 /** The options of a command that an operator signs. */
-export interface OperatorOptions extends ClientOptions {
+export interface OperatorOptions extends PoolOptions {
   readonly operatorKey?: string
 }
 
