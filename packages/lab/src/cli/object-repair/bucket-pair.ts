@@ -53,7 +53,7 @@ export class BucketPair implements AsyncDisposable {
     const { state, bytesPerSecond, signal } = options
     const clock = {
       get now(): number {
-        return performance.now()
+        return performance.timeOrigin + performance.now() // the index has times from earlier runs
       },
       sleep: (ms: number) => sleep(ms, undefined, { signal }),
     }

@@ -35,6 +35,8 @@ const ENTRY = v.object({
   isDoubtful: v.optional(v.boolean()),
   object: v.optional(v.object({ key: v.string(), etag: v.string(), size: v.number(), modifiedAt: v.number() })),
   isCorrupt: v.optional(v.boolean()),
+  metadataTag: v.optional(v.string()),
+  seenAt: v.optional(v.number()),
 })
 const INDEX_LINE = v.object({ url: v.string(), id: v.string(), entry: v.optional(ENTRY) })
 const CHECKSUM_LINE = v.tuple([v.string(), CONTENT])

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { HearsayNode } from 'hearsay'
 import { AnyResponder, AutoInitiator, CodedSet, type Item, ItemSet, Reconciler } from 'hearsay/reconcile'
-import { type Bucket, type Content, isUnchanged, type ObjectInfo } from './bucket.ts'
+import { type Bucket, type Content, isUnchanged, type Metadata, type ObjectInfo } from './bucket.ts'
 import {
   type Action,
   conflictKeyOf,
@@ -20,6 +20,8 @@ export const PRIVATE_PREFIX = '.hearsay-repair/'
 const CHUNK_BYTES = 4 * 2 ** 20
 const IDS_PER_REQUEST = 500
 const CONCURRENCY = 8
+/** Servers report times in seconds, so a write this soon after another can have the same time. */
+const SAME_TIME_MS = 2000
 
 /** A region's history. Save it after each scan, before peers read it. A region that has lost it starts a new one. */
 export type Index = { id: string; readonly entries: Map<string, Entry> }
@@ -94,6 +96,9 @@ export class Region {
     })
     const isDistrusted = this.#recordChanges(objects, options)
     const isKnown = (object: ObjectInfo): boolean => isUnchanged(object, this.index.entries.get(object.key)?.object)
+    await forEachConcurrently([...objects.values()].filter(isKnown), async ({ key }) => {
+      if (this.index.entries.get(key)?.seenAt !== undefined || options.verify?.(key)) await this.#checkMetadata(key)
+    })
     const toRead = [...objects.values()].filter((object) => !isKnown(object) || options.verify?.(object.key))
     const unreadable = new Map<string, unknown>()
     let done = 0
@@ -107,7 +112,7 @@ export class Region {
         const version =
           entry?.version ?? own ?? this.#nextVersion(key, last?.isDoubtful ? 0 : object.modifiedAt, content)
         const isCorrupt = content.sha256 !== version.content?.sha256
-        if (isCorrupt !== entry?.isCorrupt) this.#set(key, { version, object, isCorrupt })
+        if (isCorrupt !== entry?.isCorrupt) this.#set(key, { ...(entry ?? this.#seen(content.metadata)), version, object, isCorrupt })
       } catch (error) {
         if (entry && isDamaged(error)) this.#set(key, { ...entry, isCorrupt: true })
         else unreadable.set(key, error)
@@ -154,6 +159,7 @@ export class Region {
     const { key, content } = version
     if (this.index.entries.get(key) !== local) throw new Error('the object has changed since the plan')
     if (kind === 'record') return this.#set(key, { ...local, version })
+    if (local?.object && (await this.#checkMetadata(key))) throw new Error('its metadata has changed since the plan')
     const kept = local?.object && this.#keep(local.object, kind === 'conflict' ? local.version : undefined)
     await kept?.catch((error: unknown) => (local?.isCorrupt && isDamaged(error) ? undefined : Promise.reject(error)))
     this.#set(key, { version: emptyVersion(key), ...local, intent: version })
@@ -166,7 +172,8 @@ export class Region {
       return this.#node.request(peer, 'read', JSON.stringify([key, content.sha256, start, end]), { timeoutMs: 300_000 })
     }
     const chunks = verified(content, chunksOf(content.size, fetch, Math.min(CHUNK_BYTES, Math.ceil(bytesPerSecond))))
-    this.#set(key, { version, object: await bucket.write(key, content, chunks, local?.object) })
+    const object = await bucket.write(key, content, chunks, local?.object)
+    this.#set(key, { ...this.#seen(await bucket.metadata(object).catch(() => undefined)), version, object })
   }
 
   /** Repairs from each other member in turn until the signal aborts, and verifies every object in each fifth round. */
@@ -183,6 +190,26 @@ export class Region {
       }
       await this.#options.clock.sleep(intervalMs)
     }
+  }
+
+  #seen(metadata: Metadata | undefined): Pick<Entry, 'metadataTag' | 'seenAt'> {
+    const metadataTag = metadata && tagOf({ key: '', content: { size: 0, sha256: '', metadata } })
+    return { metadataTag, seenAt: this.#options.clock.now }
+  }
+
+  /** Records a change of metadata that listings do not show, and returns whether there was one. */
+  async #checkMetadata(key: string): Promise<boolean> {
+    const { bucket, clock } = this.#options
+    const entry = this.index.entries.get(key) as Entry
+    const { object, version, metadataTag, seenAt = -Infinity } = entry
+    const isSettled = clock.now - seenAt >= SAME_TIME_MS
+    const metadata = object && (await bucket.metadata(object).catch(() => undefined)) // the next check repeats it
+    if (object === undefined || metadata === undefined || version.content === undefined) return false
+    const seen = this.#seen(metadata)
+    const hasChanged = metadataTag !== undefined && metadataTag !== seen.metadataTag
+    const next = hasChanged ? this.#nextVersion(key, object.modifiedAt, { ...version.content, metadata }) : version
+    this.#set(key, { ...entry, ...seen, version: next, seenAt: isSettled ? undefined : seenAt })
+    return hasChanged
   }
 
   /** Records deletions, and returns whether the bucket may be the wrong one, wiped or restored. */

@@ -18,6 +18,10 @@ export interface Entry {
   readonly isCorrupt?: boolean | undefined
   /** The object has changed in a doubtful bucket, and has not been read since. */
   readonly isDoubtful?: boolean | undefined
+  /** A hash of the object's metadata as this bucket reported it. A server may alter what a copy has asked for. */
+  readonly metadataTag?: string | undefined
+  /** Set while the metadata may have changed without a new ETag or time: when the object was first seen. */
+  readonly seenAt?: number | undefined
   /** The version that this region has started to write. A scan that finds it does not count a client's write. */
   readonly intent?: Version | undefined
 }
