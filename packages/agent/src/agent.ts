@@ -22,6 +22,7 @@ import { refusalRoutes } from './consul/refusal-routes.ts'
 import { redactedSettings } from './diagnosis/process-report.ts'
 import { dnsSettings } from './dns/dns-options.ts'
 import { DnsServer } from './dns/dns-server.ts'
+import { agentFaults } from './faults.ts'
 import { attachFederation } from './federation/consul-federation.ts'
 import { remoteLookup } from './federation/dns-federation.ts'
 import { checkFederation, startWanNode } from './federation/wan-node.ts'
@@ -436,7 +437,7 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   dnsSettings(options.dns)
   checkLeaveTimeout(options)
   checkFederation(options)
-  const plugins = [...strongStorePlugins(options), storeInvitations(), kvPeers()]
+  const plugins = [...strongStorePlugins(options), storeInvitations(), kvPeers(), agentFaults()]
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
   const { keyring = defaultKeyring(dataDir, '.keyring', options.key) } = options

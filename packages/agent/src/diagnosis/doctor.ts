@@ -45,11 +45,21 @@ const CHECKS: Readonly<Record<string, (findings: Findings) => CheckOutcome>> = {
   traffic: checkTraffic,
 }
 
+const OWN_CHECKS: Readonly<Record<string, string>> = {
+  ERR_NO_SEED: 'ready',
+  ERR_DISK_FULL: 'disk',
+  ERR_FILE: 'disk',
+  ERR_STRONG_STORE: 'strong store',
+}
+
 /** Runs all checks against the collected findings. */
 export function diagnose(findings: Findings): CheckResult[] {
   const results = Object.entries(CHECKS).map(([check, run]) => ({ check, ...run(findings) }))
-  const kubernetes = findings.reported.filter(isAboutKubernetes)
-  return [...results, ...kubernetes.map((finding) => ({ check: 'kubernetes', ...warningFor([finding]) }))]
+  const others = findings.reported.flatMap((finding) => {
+    const check = ownCheckOf(finding)
+    return check === undefined ? [] : { check, ...warningFor([finding]) }
+  })
+  return [...results, ...others]
 }
 
 function checkMembers({ members }: Findings): CheckOutcome {
@@ -248,7 +258,7 @@ function checkStores({ stores, reported, now }: Findings): CheckOutcome {
 
 function checkTraffic({ reported }: Findings): CheckOutcome {
   const findings = reported.filter(
-    (finding) => finding.code !== 'ERR_RELAYED' && !isAboutStore(finding) && !isAboutKubernetes(finding),
+    (finding) => finding.code !== 'ERR_RELAYED' && !isAboutStore(finding) && ownCheckOf(finding) === undefined,
   )
   return findings.length === 0 ? ok('no protocol mismatches or persistent drops') : warningFor(findings)
 }
@@ -257,8 +267,9 @@ function isAboutStore({ code }: Finding): boolean {
   return code.startsWith('ERR_STORE_')
 }
 
-function isAboutKubernetes({ code }: Finding): boolean {
-  return code.startsWith('ERR_KUBERNETES_')
+/** Returns the name of the row for a finding that gets one of its own. */
+function ownCheckOf({ code }: Finding): string | undefined {
+  return code.startsWith('ERR_KUBERNETES_') ? 'kubernetes' : OWN_CHECKS[code]
 }
 
 function warningFor(reported: readonly Finding[]): CheckOutcome {

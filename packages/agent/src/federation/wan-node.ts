@@ -53,14 +53,20 @@ export function checkFederation(settings: FederationSettings): void {
 }
 
 /** Starts the WAN node, if the agent is a gateway. */
-export async function startWanNode(settings: FederationSettings, keyring: string | undefined, log: Logger): Promise<HearsayNode | undefined> {
+export async function startWanNode(
+  settings: FederationSettings,
+  keyring: string | undefined,
+  log: Logger,
+): Promise<HearsayNode | undefined> {
   if (settings.wan === undefined) return undefined
   const level = (name: keyof Logger) => (fields: object, message: string) =>
     log[name]({ ...fields, pool: 'wan' }, message)
   const logger = { debug: level('debug'), info: level('info'), warn: level('warn'), error: level('error') }
-  const node = await createNode({ ...wanNodeOptions(settings.wan, settings), keyring, logger }).catch((error: unknown) => {
-    throw inWanPool(error)
-  })
+  const node = await createNode({ ...wanNodeOptions(settings.wan, settings), keyring, logger }).catch(
+    (error: unknown) => {
+      throw inWanPool(error)
+    },
+  )
   for (const type of ['join', 'leave', 'fail'] as const)
     node.on(type, ({ name, address }) => logger.info({ member: name, address }, `gateway ${type}`))
   return node

@@ -208,7 +208,10 @@ export const ownersQuery: v.GenericSchema<unknown, { name: string; key: string; 
 })
 
 /** `GET keys`. */
-export const keysQuery: v.GenericSchema<unknown, { reveal: 'true' | 'false'; wan: 'true' | 'false' }> = v.strictObject({ reveal: flag, wan: flag })
+export const keysQuery: v.GenericSchema<unknown, { reveal: 'true' | 'false'; wan: 'true' | 'false' }> = v.strictObject({
+  reveal: flag,
+  wan: flag,
+})
 
 /** The query of `POST keys/…`. */
 export const keyChangeQuery: v.GenericSchema<unknown, { wan: 'true' | 'false' }> = v.strictObject({ wan: flag })

@@ -12,11 +12,17 @@ export function addKeyRoutes(http: FastifyInstance, lan: HearsayNode, wanNode: H
   const keysOf = ({ wan }: { readonly wan: 'true' | 'false' }): HearsayNode['keys'] => {
     const pool = wan === 'true' ? wanNode : lan
     if (pool !== undefined) return pool.keys
-    throw new RequestError(409, 'ERR_UNSUPPORTED', 'this agent is not a gateway: send the request to one that has wanBind')
+    throw new RequestError(
+      409,
+      'ERR_UNSUPPORTED',
+      'this agent is not a gateway: send the request to one that has wanBind',
+    )
   }
   http.get('/v1/hearsay/keys', (request): Promise<KeysResponse> => {
     const { reveal, wan } = validate(keysQuery, request.query)
-    return keysOf({ wan }).list({ reveal: reveal === 'true' }).then((report) => ({ schema: SCHEMA, ...report }))
+    return keysOf({ wan })
+      .list({ reveal: reveal === 'true' })
+      .then((report) => ({ schema: SCHEMA, ...report }))
   })
   for (const action of ['install', 'use', 'remove'] as const) {
     http.post(`/v1/hearsay/keys/${action}`, (request): Promise<KeysResponse> => {

@@ -1,6 +1,7 @@
 import { constants, open, readFile } from 'node:fs/promises'
 import { HearsayError } from 'hearsay'
 import { fileError, NODE_FILES, writeFileAtomically } from 'hearsay/internal'
+import type { Faults } from '../faults.ts'
 
 /** The first line of the file is `{"format":1}`. Later formats must keep that line, with their own number. */
 const FORMAT = 1
@@ -16,6 +17,7 @@ export class Journal {
   readonly #path: string
   readonly #records: Map<string, unknown>
   readonly #onFailure: (error: HearsayError) => void
+  readonly #faults: Faults | undefined
   #changes = new Map<string, unknown>()
   /** How much may still be appended. The first write, and one after a failure, replaces the file and its damaged tail. */
   #spareBytes = 0
@@ -24,7 +26,8 @@ export class Journal {
   #retry: NodeJS.Timeout | undefined
   #isClosed = false
 
-  constructor(path: string, records: Map<string, unknown>, onFailure: (error: HearsayError) => void) {
+  constructor(path: string, records: Map<string, unknown>, onFailure: (error: HearsayError) => void, faults?: Faults) {
+    this.#faults = faults
     this.#path = path
     this.#records = records
     this.#onFailure = onFailure
@@ -67,12 +70,16 @@ export class Journal {
     this.#spareBytes -= line.length
     try {
       await (this.#spareBytes < 0 ? this.#rewrite() : this.#append(line))
+      this.#faults?.delete(this)
     } catch (cause) {
       this.#spareBytes = 0
       if (!this.#isClosed) this.#retry = setTimeout(() => this.#queue(), RETRY_MS)
       const { code, message } = cause instanceof HearsayError ? cause : fileError(cause, this.#path)
       const problem = `the change is in effect, but would not survive a restart, because it could not be saved: ${message}`
-      throw new HearsayError(code === 'ERR_DISK_FULL' ? code : 'ERR_FILE', problem, { cause })
+      const error = new HearsayError(code === 'ERR_DISK_FULL' ? code : 'ERR_FILE', problem, { cause })
+      const advice = 'free up space or repair the disk; the agent keeps trying'
+      this.#faults?.set(this, { code: error.code, message: `registrations cannot be saved: ${message}`, advice })
+      throw error
     }
   }
 

@@ -7,6 +7,7 @@ import type { Catalog, HealthStatus } from 'hearsay/plugins'
 import type { LocalService, ServiceOptions } from './api.ts'
 import { CatalogBudget, groupByService, measure, type Reservation } from './budget.ts'
 import type { Check, Definitions } from './definitions.ts'
+import type { Faults } from '../faults.ts'
 import { Journal } from './journal.ts'
 import { truncate } from './probes/probe.ts'
 import { ProbeScheduler } from './probes/scheduler.ts'
@@ -19,6 +20,7 @@ export interface RegistryContext {
   readonly options: ServiceOptions
   readonly log: Logger
   readonly warn: (warning: NodeWarning) => void
+  readonly faults?: Faults
   /** Resolves when the strong store, if there is one, has all changes. */
   readonly confirmed?: () => Promise<void> | undefined
   /** The file that holds the registrations, and its records at startup. */
@@ -146,9 +148,9 @@ export class Registry {
   }
 
   #startSaving(): void {
-    const { saved, warn } = this.#context
+    const { saved, warn, faults } = this.#context
     if (saved === undefined) return
-    this.#journal = new Journal(saved.path, saved.records, ({ code, message }) => warn({ code, message }))
+    this.#journal = new Journal(saved.path, saved.records, ({ code, message }) => warn({ code, message }), faults)
     const kept = new Set([...this.#unrestored.values()].flat())
     const keys = [...saved.records.keys()].filter((key) => !kept.has(key))
     for (const key of keys) this.#save(key)

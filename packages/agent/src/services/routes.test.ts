@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { HearsayError } from 'hearsay'
@@ -49,6 +49,18 @@ describe.concurrent('the routes of the agent’s services', () => {
       /^500 Scripts are disabled/,
     )
     expect([agent.services.list(), agent.services.checks()]).toEqual([[], []])
+  })
+
+  it('report a journal that cannot be written for as long as that lasts', async () => {
+    const dataDir = mkdtempSync(join(folder, 'journal-'))
+    const agent = await start('a', { dataDir })
+    await agent.services.register({ name: 'saved' })
+    rmSync(join(dataDir, '.services'))
+    mkdirSync(join(dataDir, '.services'))
+    await expect(agent.services.register({ name: 'web' })).rejects.toMatchObject({ code: 'ERR_FILE' })
+    expect(agent.node.findings()).toMatchObject([{ code: 'ERR_FILE' }])
+    rmSync(join(dataDir, '.services'), { recursive: true })
+    await waitUntil('the finding is gone', () => agent.node.findings().length === 0)
   })
 
   it('block on the content hash until the service changes', async () => {

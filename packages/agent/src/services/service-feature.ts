@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Logger } from 'hearsay'
 import type { ConsulApi } from '../consul/consul-api.ts'
 import type { ConsulRoute } from '../consul/route.ts'
+import { faultsOf } from '../faults.ts'
 import type { AgentNode, AgentOptions } from '../options.ts'
 import { ServiceRoutes } from './agent-routes.ts'
 import { AgentServices } from './agent-services.ts'
@@ -44,7 +45,8 @@ export class ServiceFeature {
   ) {
     this.#node = node
     const confirmed = (): Promise<void> | undefined => this.writeThrough?.local()
-    this.local = new AgentServices({ nodeName: node.name, catalog: node.catalog, options, saved, log, warn, confirmed })
+    const context = { nodeName: node.name, catalog: node.catalog, faults: faultsOf(node) }
+    this.local = new AgentServices({ ...context, options, saved, log, warn, confirmed })
     this.#external = new ExternalNodes(node, options.dataDir && join(options.dataDir, '.external-nodes'), warn)
   }
 

@@ -2,6 +2,7 @@ import { HearsayError, type NodeWarning } from 'hearsay'
 import { NODE_CLOCK, ownEntries, Waiters } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
 import type { StrongOperation, StrongStore } from 'hearsay/plugins'
+import { faultsOf } from '../faults.ts'
 import { judgeKey } from '../kv/strong-reader.ts'
 import type { AgentNode } from '../options.ts'
 import { CONFIRM_TIMEOUT_MS, entriesOf, KEYS, put, removal, restartPolicy, textOf } from './catalog-keys.ts'
@@ -51,6 +52,7 @@ export class CatalogWriter {
     while (!signal.aborted) {
       try {
         await this.#synchronize()
+        faultsOf(this.#node).delete(this)
         await this.#waiters.wait(hasWork)
       } catch (error) {
         if (signal.aborted) break
@@ -58,6 +60,8 @@ export class CatalogWriter {
         this.#problem = error
         const message = `cannot copy this agent’s services to the strong store: ${errorMessage(error)}`
         this.#warn({ code: 'ERR_STRONG_STORE', message })
+        const advice = 'check the store and the "strongStore" setting; the agent keeps trying'
+        faultsOf(this.#node).set(this, { code: 'ERR_STRONG_STORE', message, advice })
         await this.#waiters.sleep(RETRY_MS).catch(() => {})
       }
     }

@@ -3,7 +3,8 @@ import type { CatalogView, ServiceInstance } from '../catalog/api.ts'
 import type { RequestContext, RpcApi } from '../rpc/api.ts'
 
 /** A node of the WAN pool, as `createNode({ profile: 'wan' })` returns it. */
-export type WanNode = RpcApi & Pick<BaseNode, 'name' | 'tags' | 'setTags' | 'members' | 'ready' | 'findings' | 'isClosed'>
+export type WanNode = RpcApi &
+  Pick<BaseNode, 'name' | 'tags' | 'setTags' | 'members' | 'ready' | 'findings' | 'isClosed'>
 
 /** Options for the `federation` plugin. */
 export interface FederationOptions {

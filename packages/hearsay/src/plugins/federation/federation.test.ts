@@ -282,39 +282,45 @@ describe('a gateway that restarts', () => {
     expect(await count()).toBe('0')
   })
 
-  test.each(['restarts', 'stays down'])('a datacenter that has restarted serves within seconds if a member %s', async (fate) => {
-    const { net, asker, far } = await start()
-    await net.advance(6000)
-    net.crash(far.member)
-    await far.restart(far.gateways[0], [])
-    if (fate === 'restarts') await net.restart(far.member)
-    far.gateways[0].lan.federation.handle('echo', (payload) => payload)
-    await net.advance(6000)
-    expect(decodeText(await net.settle(asker.request('far', 'echo', 'hello')))).toBe('hello')
-  })
+  test.each(['restarts', 'stays down'])(
+    'a datacenter that has restarted serves within seconds if a member %s',
+    async (fate) => {
+      const { net, asker, far } = await start()
+      await net.advance(6000)
+      net.crash(far.member)
+      await far.restart(far.gateways[0], [])
+      if (fate === 'restarts') await net.restart(far.member)
+      far.gateways[0].lan.federation.handle('echo', (payload) => payload)
+      await net.advance(6000)
+      expect(decodeText(await net.settle(asker.request('far', 'echo', 'hello')))).toBe('hello')
+    },
+  )
 
-  test.each([1, 2])('%i new gateways that cannot reach their WAN seed report no datacenter as absent', async (count) => {
-    const { net, far } = await start()
-    far.member.catalog.register({ name: 'api' })
-    const others = [...net.nodes]
-    const gateways: FederatedNode[] = []
-    for (let i = 0; i < count; i++) {
-      const join = i === 0 ? far.gateways[0].wan.name : 'wan.new0'
-      const wan = await net.createNode({ name: `wan.new${i}`, profile: 'wan', label: 'wan', join })
-      gateways.push(await net.createNode({ plugins: [catalog({ datacenter: `new${i}` }), federation({ wan })] }))
-      net.partition([wan], others)
-    }
-    const [gateway] = gateways as [FederatedNode]
-    await net.advance(25_000)
-    const codeOf = (call: Promise<unknown>) => net.settle(call.catch(({ code }) => code))
-    expect(await codeOf(gateway.federation.datacenters())).toBe('ERR_NOT_CAUGHT_UP')
-    expect(await codeOf(gateway.federation.discover('api'))).toBe('ERR_UNAVAILABLE')
-    expect(await codeOf(gateway.federation.request('far', 'echo'))).toBe('ERR_NOT_CAUGHT_UP')
-    expect(gateway.findings().map(({ code }) => code)).toContain('ERR_NO_SEED')
-    net.heal()
-    await net.advance(10_000)
-    expect(summary(await net.settle(gateway.federation.discover('api')))).toBe('far:api')
-  })
+  test.each([1, 2])(
+    '%i new gateways that cannot reach their WAN seed report no datacenter as absent',
+    async (count) => {
+      const { net, far } = await start()
+      far.member.catalog.register({ name: 'api' })
+      const others = [...net.nodes]
+      const gateways: FederatedNode[] = []
+      for (let i = 0; i < count; i++) {
+        const join = i === 0 ? far.gateways[0].wan.name : 'wan.new0'
+        const wan = await net.createNode({ name: `wan.new${i}`, profile: 'wan', label: 'wan', join })
+        gateways.push(await net.createNode({ plugins: [catalog({ datacenter: `new${i}` }), federation({ wan })] }))
+        net.partition([wan], others)
+      }
+      const [gateway] = gateways as [FederatedNode]
+      await net.advance(25_000)
+      const codeOf = (call: Promise<unknown>) => net.settle(call.catch(({ code }) => code))
+      expect(await codeOf(gateway.federation.datacenters())).toBe('ERR_NOT_CAUGHT_UP')
+      expect(await codeOf(gateway.federation.discover('api'))).toBe('ERR_UNAVAILABLE')
+      expect(await codeOf(gateway.federation.request('far', 'echo'))).toBe('ERR_NOT_CAUGHT_UP')
+      expect(gateway.findings().map(({ code }) => code)).toContain('ERR_NO_SEED')
+      net.heal()
+      await net.advance(10_000)
+      expect(summary(await net.settle(gateway.federation.discover('api')))).toBe('far:api')
+    },
+  )
 
   test('a gateway that joins an earlier member serves at once', async () => {
     const { net, asker, far } = await start()

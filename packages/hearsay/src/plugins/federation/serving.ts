@@ -97,12 +97,14 @@ export class ServingGuard {
     const { host, port } = parseAddress(address)
     const peer = this.#context.host.network.book.internText(host, port)
     const { layer } = this.#context.membership.swim
-    if (peer !== undefined) this.#context.run(() => layer.checkExit({ node, peer }, () => this.#exited.set(witness, true)))
+    if (peer !== undefined)
+      this.#context.run(() => layer.checkExit({ node, peer }, () => this.#exited.set(witness, true)))
     return false
   }
 
   #readMembers(settledAt: (instance: string) => number): void {
-    const isLive = ({ status, instance }: Member): boolean => instance !== undefined && (status === 'alive' || status === 'suspect')
+    const isLive = ({ status, instance }: Member): boolean =>
+      instance !== undefined && (status === 'alive' || status === 'suspect')
     this.#live = this.#context.node.members().filter(isLive)
     this.#settledAt = new Map(this.#live.map(({ instance = '' }) => [instance, settledAt(instance)]))
   }

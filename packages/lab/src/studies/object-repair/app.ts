@@ -112,7 +112,8 @@ export class Region {
         const version =
           entry?.version ?? own ?? this.#nextVersion(key, last?.isDoubtful ? 0 : object.modifiedAt, content)
         const isCorrupt = content.sha256 !== version.content?.sha256
-        if (isCorrupt !== entry?.isCorrupt) this.#set(key, { ...(entry ?? this.#seen(content.metadata)), version, object, isCorrupt })
+        if (isCorrupt !== entry?.isCorrupt)
+          this.#set(key, { ...(entry ?? this.#seen(content.metadata)), version, object, isCorrupt })
       } catch (error) {
         if (entry && isDamaged(error)) this.#set(key, { ...entry, isCorrupt: true })
         else unreadable.set(key, error)

@@ -27,25 +27,28 @@ describe('object-repair', () => {
     await expect(run).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
   })
 
-  it.each(['source', 'copy'])('notices metadata that changes in the second in which the %s was written', async (side) => {
-    const net = virtualNetwork()
-    const nodes = await net.createCluster(2)
-    const options = { clock: net, secret: new Uint8Array(16), bytesPerSecond: Infinity }
-    const buckets = nodes.map(() => new MemoryBucket(() => 1000))
-    const regions = nodes.map((node, i) => new Region(node, { ...options, bucket: buckets[i] as MemoryBucket }))
-    const repair = async (): Promise<void> => {
-      for (const region of regions) await region.scan()
-      for (const [i, region] of regions.entries()) {
-        const peer = nodes[1 - i]?.name as string
-        for (const action of await region.plan(peer)) await region.apply(peer, action)
+  it.each(['source', 'copy'])(
+    'notices metadata that changes in the second in which the %s was written',
+    async (side) => {
+      const net = virtualNetwork()
+      const nodes = await net.createCluster(2)
+      const options = { clock: net, secret: new Uint8Array(16), bytesPerSecond: Infinity }
+      const buckets = nodes.map(() => new MemoryBucket(() => 1000))
+      const regions = nodes.map((node, i) => new Region(node, { ...options, bucket: buckets[i] as MemoryBucket }))
+      const repair = async (): Promise<void> => {
+        for (const region of regions) await region.scan()
+        for (const [i, region] of regions.entries()) {
+          const peer = nodes[1 - i]?.name as string
+          for (const action of await region.plan(peer)) await region.apply(peer, action)
+        }
       }
-    }
-    buckets[0]?.put('key', Buffer.from('body'), { color: 'red' })
-    await net.settle(repair())
-    buckets[side === 'source' ? 0 : 1]?.put('key', Buffer.from('body'), { color: 'blue' })
-    await net.settle(repair())
-    expect(buckets.map(({ objects }) => objects.get('key')?.metadata['color'])).toEqual(['blue', 'blue'])
-  })
+      buckets[0]?.put('key', Buffer.from('body'), { color: 'red' })
+      await net.settle(repair())
+      buckets[side === 'source' ? 0 : 1]?.put('key', Buffer.from('body'), { color: 'blue' })
+      await net.settle(repair())
+      expect(buckets.map(({ objects }) => objects.get('key')?.metadata['color'])).toEqual(['blue', 'blue'])
+    },
+  )
 
   it('converges, and loses no write, if skewed regions write, delete and repair in any order', async () => {
     const net = virtualNetwork()
