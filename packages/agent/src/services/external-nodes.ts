@@ -77,6 +77,17 @@ export class ExternalNodes {
     }
   }
 
+  /** Yields each node by name, as it is at that moment. @throws {HearsayError} The errors of `store.ready()`. */
+  async *all(): AsyncGenerator<[string, ExternalParts]> {
+    const store = await this.#opening
+    if (store === undefined) return
+    await store.ready({ timeoutMs: SYNC_TIMEOUT_MS })
+    for (const name of namesIn(store)) {
+      const parts = readParts(store, name)
+      if (parts.node !== undefined) yield [name, parts]
+    }
+  }
+
   async #load(): Promise<void> {
     while (!this.#node.isClosed) {
       try {
@@ -113,7 +124,7 @@ export class ExternalNodes {
   }
 
   #refreshAll(store: ReplicatedStore<unknown>): void {
-    for (const name of new Set([...store.entries()].map(([key]) => nameOf(key)))) this.#refresh(store, name)
+    for (const name of namesIn(store)) this.#refresh(store, name)
   }
 
   #refreshStale(store: ReplicatedStore<unknown>): void {
@@ -153,6 +164,10 @@ export function toExternalNode({ node, services, checks }: ExternalParts): Exter
 
 function prefixOf(name: string): string {
   return `${name}\n`
+}
+
+function namesIn(store: ReplicatedStore<unknown>): Set<string> {
+  return new Set([...store.entries()].map(([key]) => nameOf(key)))
 }
 
 function nameOf(key: string): string {

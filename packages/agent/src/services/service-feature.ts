@@ -31,10 +31,10 @@ export async function loadServices(options: AgentOptions): Promise<SavedServices
 /** The agent's own services, the external nodes, and the routes of both. */
 export class ServiceFeature {
   readonly local: AgentServices
+  readonly external: ExternalNodes
   /** With a strong store, a change is acknowledged only once these functions have resolved. */
   writeThrough: { readonly local: () => Promise<void>; readonly external: ExternalNodes['update'] } | undefined
   readonly #node: AgentNode
-  readonly #external: ExternalNodes
 
   constructor(
     node: AgentNode,
@@ -47,14 +47,14 @@ export class ServiceFeature {
     const confirmed = (): Promise<void> | undefined => this.writeThrough?.local()
     const context = { nodeName: node.name, catalog: node.catalog, faults: faultsOf(node) }
     this.local = new AgentServices({ ...context, options, saved, log, warn, confirmed })
-    this.#external = new ExternalNodes(node, options.dataDir && join(options.dataDir, '.external-nodes'), warn)
+    this.external = new ExternalNodes(node, options.dataDir && join(options.dataDir, '.external-nodes'), warn)
   }
 
   routes({ blocking, router }: Pick<ConsulApi, 'blocking' | 'router'>): ConsulRoute[] {
     const { name, catalog } = this.#node
     const { routes } = new ServiceRoutes(this.local, name, catalog.view, blocking)
     const update: ExternalNodes['update'] = async (node, edit) => {
-      await this.#external.update(node, edit)
+      await this.external.update(node, edit)
       await this.writeThrough?.external(node, edit)
     }
     return [...routes, ...externalNodeRoutes({ update }, this.#node, router)]
@@ -68,7 +68,7 @@ export class ServiceFeature {
     const taggedAddresses = { lan: host, [`lan_${family}`]: host, wan: host, [`wan_${family}`]: host }
     catalog.updateNode({ id: nodeId(catalog.view.datacenter, name), taggedAddresses })
     this.local.restore()
-    await this.#external.start()
+    await this.external.start()
   }
 }
 

@@ -16,6 +16,8 @@ export const KEYS = {
   entry: 'catalog/entry/',
   /** `external/NODE` holds a node of `/v1/catalog/register`. */
   external: 'catalog/external/',
+  /** Exists once the store has the external nodes that were registered before it was new. */
+  externalCopied: 'consul/external-copied',
   /** `presence/AGENT` has the agent's lease. Each of its writes is guarded by this key, and puts it again. */
   presence: 'presence/',
 } as const

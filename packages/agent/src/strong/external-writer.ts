@@ -14,6 +14,23 @@ export function decodeParts(text: string): ExternalParts {
   return { node, services: byId(services), checks: byId(checks) }
 }
 
+function encodeParts({ node, services, checks }: ExternalParts): string {
+  const attached = [...checks.values()].filter(({ serviceId }) => serviceId === '' || services.has(serviceId))
+  return JSON.stringify({ node, services: [...services.values()], checks: attached })
+}
+
+/** Copies external nodes to a store that is new or has lost its data. It changes none that the store has. */
+export async function copyExternalNodes(
+  store: StrongStore,
+  nodes: AsyncIterable<[string, ExternalParts]>,
+): Promise<void> {
+  for await (const [name, parts] of nodes) {
+    const guards = [KEYS.externalCopied, KEYS.external + name].map((key) => ({ key, modRevision: 0 }))
+    await store.transact({ guards, operations: [put(KEYS.external + name, encodeParts(parts)), put(KEYS.version, '')] })
+  }
+  await store.transact({ operations: [put(KEYS.externalCopied, '')] })
+}
+
 /**
  * Repeats a change of an external node on its copy in the strong store, with compare-and-swap, because agents can change
  * one node concurrently.
@@ -32,10 +49,7 @@ export async function writeExternalNode(
       const [entry] = (await store.read({ key }, { signal })).entries
       const parts = decodeParts(entry === undefined ? '{}' : textOf(entry.value))
       edit(parts)
-      const checks = [...parts.checks.values()].filter(
-        ({ serviceId }) => serviceId === '' || parts.services.has(serviceId),
-      )
-      const text = JSON.stringify({ node: parts.node, services: [...parts.services.values()], checks })
+      const text = encodeParts(parts)
       if (entry !== undefined && textOf(entry.value) === text) return
       const write: StrongOperation = parts.node === undefined ? { type: 'delete', key } : put(key, text)
       const guards = [{ key, modRevision: entry?.modRevision ?? 0 }]

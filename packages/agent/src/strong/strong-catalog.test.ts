@@ -128,6 +128,13 @@ describe.concurrent('the catalog with a strong store', () => {
     await lists(b, ['a/new:passing'])
   })
 
+  it('restores the external nodes when the store has lost its data', async ({ onTestFinished }) => {
+    const { a, b } = await createCluster(onTestFinished)
+    await call(a, 'catalog/register', { Node: 'rds', Address: '10.0.0.1', Service: { Service: 'web' } })
+    await b.strongStore?.transact({ operations: [{ type: 'delete', prefix: '' }] })
+    await lists(b, ['rds/web:passing'])
+  })
+
   it('says that a change is unconfirmed while the store is down, and catches up', async ({ onTestFinished }) => {
     const { add, dataDir, server, a, b } = await createCluster(onTestFinished)
     await listed(b)

@@ -9,7 +9,7 @@ import type { ServiceFeature } from '../services/service-feature.ts'
 import { CONFIRM_TIMEOUT_MS, KEYS, put, removal, textOf } from './catalog-keys.ts'
 import { CatalogReader } from './catalog-reader.ts'
 import { CatalogWriter } from './catalog-writer.ts'
-import { writeExternalNode } from './external-writer.ts'
+import { copyExternalNodes, writeExternalNode } from './external-writer.ts'
 
 const TICK_MS = 2500
 /** On average, this many agents of a cluster look for failed and departed ones in each tick. */
@@ -24,6 +24,7 @@ export class StrongCatalog {
   readonly #writer: CatalogWriter
   readonly #reader: CatalogReader
   #timer: NodeJS.Timeout | undefined
+  #services: ServiceFeature | undefined
   #isSweeping = false
 
   constructor(node: AgentNode, store: StrongStore, warn: (warning: NodeWarning) => void) {
@@ -39,6 +40,7 @@ export class StrongCatalog {
 
   /** Makes registrations wait for the store, and answers `?consistent` and `/v1/status` from it. */
   attach(consul: ConsulApi, services: ServiceFeature): void {
+    this.#services = services
     const { viewOf } = consul.catalog
     consul.catalog.viewOf = (request, dependency) =>
       isConsistentRead(request) ? this.#reader.current(request.signal) : viewOf(request, dependency)
@@ -79,13 +81,17 @@ export class StrongCatalog {
     this.#reader.stop()
   }
 
-  /** Marks the agents whose lease has expired as failed, and removes those that gossip no longer lists either. */
+  /**
+   * Marks the agents whose lease has expired as failed, and removes those that gossip no longer lists either. Gives a new
+   * store the external nodes.
+   */
   async #sweep(): Promise<void> {
     if (this.#isSweeping) return
     this.#isSweeping = true
     try {
-      const operations = [KEYS.agent, KEYS.presence].map((prefix) => ({ type: 'get', prefix }) as const)
-      const [agents = [], presences = []] = (await this.#store.transact({ operations })).results
+      const prefixes = [KEYS.agent, KEYS.presence, KEYS.externalCopied]
+      const operations = prefixes.map((prefix) => ({ type: 'get', prefix }) as const)
+      const [agents = [], presences = [], copied = []] = (await this.#store.transact({ operations })).results
       const present = new Set(presences.map(({ key }) => key.slice(KEYS.presence.length)))
       for (const { key, value, modRevision } of agents) {
         const name = key.slice(KEYS.agent.length)
@@ -101,6 +107,8 @@ export class StrongCatalog {
           operations: isGone ? removal(name) : [put(key, 'failed'), put(KEYS.version, '')],
         })
       }
+      if (copied.length === 0 && this.#services !== undefined && this.#node.catalog.isReady)
+        await copyExternalNodes(this.#store, this.#services.external.all())
     } catch {
       // The writer reports an unavailable store, and a later sweep repeats the work.
     }

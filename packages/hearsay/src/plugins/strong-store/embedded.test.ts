@@ -90,14 +90,21 @@ describe('the embedded store', () => {
     await expect(net.settle(write(store, put('key')))).rejects.toMatchObject({ code: 'ERR_UNAVAILABLE' })
   })
 
-  it('acknowledges nothing once its disk is full, and says so', async () => {
+  it('acknowledges nothing while its disk is full, says so, and recovers', async () => {
     const { net, server, store } = await createCluster()
     const warnings: string[] = []
     server.on('warning', ({ message }) => warnings.push(message))
-    net.disk(server).fill()
+    const free = net.disk(server).fill()
     await expect(net.settle(write(store, put('key', 'value')))).rejects.toMatchObject({ code: 'ERR_OUTCOME_UNKNOWN' })
-    await expect(net.settle(list(store))).rejects.toThrow(/server must be restarted/)
+    await expect(net.settle(list(store))).rejects.toThrow(/cannot write to its disk/)
     expect(warnings).toEqual([expect.stringContaining('cannot write to its disk')])
+    expect(server.findings()).toMatchObject([{ code: 'ERR_DISK_FULL' }])
+    free()
+    await net.advance(5000)
+    await net.settle(write(store, put('later', 'value')))
+    expect(server.findings()).toEqual([])
+    net.cutPower(server)
+    expect(await net.settle(list((await net.restart(server)).strongStore))).toEqual(['key=value', 'later=value'])
   })
 
   it('bounds its data and its history, but keeps an idle watch', async () => {

@@ -4,6 +4,7 @@ import { checkOptionTypes } from '../../node/option-types.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { RemoteError, type RpcApi, rpc } from '../rpc/index.ts'
 import type { Context } from '../shared/context.ts'
+import { diskMonitor } from '../shared/disk-monitor.ts'
 import { decodeStructured, encodeStructured } from '../shared/structured-codec.ts'
 import type { StrongRange, StrongStore, StrongTransaction } from './api.ts'
 import { type ChangeBatch, type StrongBackend, StrongClient } from './client.ts'
@@ -73,9 +74,11 @@ function serve(context: Context, requests: RpcApi, path: string | undefined, max
   const { host, node } = context
   let storage: ClosableStorage | undefined
   let engine: StrongEngine | undefined
+  const disk = context.use(diskMonitor())
   const onFailure = (error: Error): void => {
-    const message = `the embedded store cannot write to its disk, and ${node.name} must be restarted: ${error.message}`
-    engine?.fail(message)
+    const message = `the embedded store cannot write to its disk, and refuses calls until it can: ${error.message}`
+    const resume = engine?.suspend(message)
+    disk.report('the embedded store', path ?? '', error, async () => storage?.retry?.().then(resume))
     context.warn({ code: 'ERR_FILE', message, peer: 'embedded store', cause: error })
   }
   context.hook('start', async () => {

@@ -54,6 +54,7 @@ export class StrongEngine {
   #writes = 0
   #durableWrites = 0
   #stopped: HearsayError | undefined
+  #suspended: HearsayError | undefined
 
   /** Restored leases get their full time to live, because the time of their last renewal is not saved. */
   constructor(host: Host, storage: RecordStorage | undefined, maxBytes: number) {
@@ -143,6 +144,14 @@ export class StrongEngine {
     for (const lease of this.#leases.values()) lease.cancelTimer()
   }
 
+  /** Refuses requests until the returned function is called. Those that wait for the storage keep waiting. */
+  suspend(reason: string): () => void {
+    const suspended = (this.#suspended = new HearsayError('ERR_UNAVAILABLE', reason))
+    return () => {
+      if (this.#suspended === suspended) this.#suspended = undefined
+    }
+  }
+
   /** Stops, and gives up on the writes that are not durable yet. */
   fail(reason: string): void {
     this.stop(reason)
@@ -150,7 +159,8 @@ export class StrongEngine {
   }
 
   #assertRunning(): void {
-    if (this.#stopped !== undefined) throw this.#stopped
+    const refusal = this.#stopped ?? this.#suspended
+    if (refusal !== undefined) throw refusal
   }
 
   #assertRoom(growth: number): void {
