@@ -1,6 +1,8 @@
 import { parseAddress } from '../../base/address.ts'
 import { BoundedMap } from '../../base/bounded-map.ts'
 import { HearsayError } from '../../base/errors.ts'
+import { parseIp } from '../../base/ip.ts'
+import type { PeerId } from '../../core/env.ts'
 import type { Member } from '../../node/api.ts'
 import type { MissingMembers } from '../../protocols/sampling/rendezvous/witness.ts'
 import type { Catalog } from '../catalog/api.ts'
@@ -95,10 +97,12 @@ export class ServingGuard {
     if (address === '' || this.#tried.has(witness) || this.#tried.size >= 2 * MAX_WITNESSES) return false
     this.#tried.add(witness)
     const { host, port } = parseAddress(address)
-    const peer = this.#context.host.network.book.internText(host, port)
-    const { layer } = this.#context.membership.swim
-    if (peer !== undefined)
-      this.#context.run(() => layer.checkExit({ node, peer }, () => this.#exited.set(witness, true)))
+    const { membership } = this.#context
+    const check = ([peer]: readonly PeerId[]): void => {
+      if (peer === undefined || this.#context.node.isClosed) return
+      this.#context.run(() => membership.swim.layer.checkExit({ node, peer }, () => this.#exited.set(witness, true)))
+    }
+    if (parseIp(host) !== undefined) membership.resolve(host, port).then(check, () => {}) // it stays silent
     return false
   }
 

@@ -6,7 +6,10 @@ import type { MissingMember, MissingMembers } from '../../protocols/sampling/ren
 const CHECK_INTERVAL_MS = 1000
 
 /** Tracks the members that are suspected or have failed, until there is evidence that they are gone. */
-export function trackMissingMembers({ host, membership: { swim, serf } }: PluginContext): MissingMembers {
+export function trackMissingMembers({
+  host,
+  membership: { swim, serf },
+}: Pick<PluginContext, 'host' | 'membership'>): MissingMembers {
   const missing = new Map<string, MissingMember & { checkedAt: number }>()
   const add = ({ node: name, peer }: { readonly node: string; readonly peer: PeerId }): void => {
     if (!missing.has(name)) missing.set(name, { name, peer, since: host.now(), checkedAt: Number.NEGATIVE_INFINITY })

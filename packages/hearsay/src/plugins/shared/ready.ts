@@ -58,7 +58,7 @@ export function missingFindings({ subject, missing }: Pick<Syncing, 'subject' | 
     {
       code: 'ERR_NOT_CAUGHT_UP',
       message: `the state of ${subject} is unknown, because members that may hold it are unreachable: ${names}`,
-      advice: 'Reconnect them. If they are gone for good, call node.remove(NAME) or run `hearsay force-leave NAME`',
+      advice: 'Reconnect them. If they are gone for good, call node.remove(NAME) or run `hearsay remove NAME`',
     },
   ]
 }
