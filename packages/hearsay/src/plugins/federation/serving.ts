@@ -12,6 +12,8 @@ import { GATEWAY_SERVICE, MAX_DATACENTERS, MAX_WITNESSES } from './wire.ts'
 
 /** How long a gateway waits for the services of a new member, and for its own. */
 const SETTLE_MS = 3000
+/** While a member is suspected, a gateway pings this many others in each update. Missing two pings is silence. */
+const MAX_PINGS = 64
 /** A witness has the form `INSTANCE ADDRESS NAME`. */
 const WITNESS = /^([0-9a-f]{12}) (\S{1,64}:\d{1,5}) (.{1,128})$/s
 
@@ -33,6 +35,8 @@ export class ServingGuard {
   readonly #exited = new BoundedMap<string, true>(MAX_DATACENTERS)
   /** The witnesses whose addresses have been tried since the last update. */
   readonly #tried = new Set<string>()
+  /** By member name: the pings in a row that have no answer yet. */
+  #unanswered = new Map<string, number>()
   #isCutOff = false
 
   /** @param maxWaitMs - When silent members are taken for failed. The callers' copies have expired by then. */
@@ -61,8 +65,23 @@ export class ServingGuard {
       .instances(GATEWAY_SERVICE)
       .some(({ status, meta }) => status === 'critical' && siblings.includes(meta['wan'] ?? ''))
     const missing = this.#missing.list().filter(({ since }) => isSplit || host.now() - since < this.#maxWaitMs)
-    this.#isCutOff = missing.length > this.#context.node.members().filter(({ status }) => status === 'alive').length
+    const members = this.#context.node.members()
+    const alive = members.filter(({ status }) => status === 'alive')
+    const silent = alive.filter(({ name }) => (this.#unanswered.get(name) ?? 0) >= 2).length
+    this.#isCutOff = missing.length + silent > alive.length - silent
     if (this.#isCutOff) for (const { name } of missing) this.#missing.check(name)
+    const isInDoubt = silent > 0 || members.some(({ status }) => status === 'suspect')
+    this.#ping(isInDoubt ? alive.filter(({ self }) => !self).slice(0, MAX_PINGS) : [])
+  }
+
+  /** SWIM can declare the first member failed before it has probed the others, and the callers would keep that verdict. */
+  #ping(members: readonly Member[]): void {
+    const { membership } = this.#context
+    this.#unanswered = new Map(members.map(({ name }) => [name, (this.#unanswered.get(name) ?? 0) + 1]))
+    for (const { name } of members) {
+      const peer = membership.peerOf(name) as PeerId
+      this.#context.run(() => membership.swim.layer.ping(peer, () => this.#unanswered.delete(name)))
+    }
   }
 
   /** @throws {HearsayError} `ERR_NOT_CAUGHT_UP`, or `ERR_UNAVAILABLE` if most of the LAN pool is missing. */
