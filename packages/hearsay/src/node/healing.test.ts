@@ -238,3 +238,17 @@ describe('an absence that outlasts the reaping of failed members', () => {
     expect(names(paused)).toEqual(names(others[0]))
   })
 })
+
+it('blames no firewall for a stream that began while its member was off', async () => {
+  const net = virtualNetwork()
+  const [lost, ...others] = (await net.createCluster(3)) as [HearsayNode, HearsayNode, HearsayNode]
+  const codes: string[] = []
+  for (const node of others) node.on('warning', ({ code }) => codes.push(code))
+  net.cutPower(lost)
+  await net.advance(20_000)
+  void others[0].join(lost.address)
+  await net.advance(7500) // the connection attempt times out before it sends again
+  await net.restart(lost)
+  await net.advance(20_000)
+  expect(codes).not.toContain('ERR_TRANSPORT_DOWN')
+})

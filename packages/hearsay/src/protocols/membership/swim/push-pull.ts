@@ -151,7 +151,11 @@ export class PushPullExchange {
     if (event.message.tag !== SWIM_TAGS.pushPull) return
     if ((event.message as PushPull).members.length === 0) this.#endPull(event.to)
     else this.#failJoin(event.to, event.reason, event.refused)
-    this.#context.transports.onStreamFailure(event.to)
+    const { env, options, table, transports } = this.#context
+    const row = table.findPeer(event.to)
+    // A stream that has timed out may have begun before its member was back.
+    const isRecent = row === NO_ROW || env.now() - table.changedAt(row) < options.streamTimeoutMs
+    if (event.refused || !isRecent) transports.onStreamFailure(event.to)
   }
 
   #endPull(peer: PeerId): MergeFilter | undefined {
