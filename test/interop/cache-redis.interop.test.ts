@@ -135,6 +135,32 @@ describe('a cache with Redis as its second level', () => {
     expect(left?.unconfirmed).toMatchObject([{ kind: 'cache', message: expect.stringContaining('Redis has missed') }])
   })
 
+  it('gets the invalidations of a cache that has closed while Redis was down', async ({ client }) => {
+    const { nodes, hanging, redisOf, advance, settle, read } = await setUp(client)
+    const open = (i: 0 | 1) => (nodes[i] as (typeof nodes)[0]).cache('job', { redis: redisOf(i) })
+    const job = open(0)
+    await read(job, 'old')
+    hanging.add(0)
+    await settle(job.invalidate('user:1'))
+    await settle(job.close())
+    hanging.clear()
+    await advance(3000)
+    expect(await read(open(1), 'new')).toBe('new')
+  })
+
+  it('gets the invalidations of members that were all replaced while Redis was down', async ({ client }) => {
+    const { net, nodes, a, hanging, redisOf, advance, settle, read } = await setUp(client)
+    await read(a, 'old')
+    hanging.add(0).add(1).add(2).add(3)
+    await settle(a.invalidate('user:1'))
+    const next = (await net.createNode({ join: 'node-1', plugins: [cache()] })).cache('c', { redis: redisOf(3) })
+    await advance(5000)
+    for (const node of nodes) await net.settle(node.leave())
+    hanging.clear()
+    await advance(3000)
+    expect(await read(next, 'new')).toBe('new')
+  })
+
   it('is cleared after a member has crashed with an invalidation unsent', async ({ client }) => {
     const { net, nodes, a, b, hanging, advance, read } = await setUp(client)
     await read(a, 'old')

@@ -2,6 +2,7 @@ import { BentoCache, bentostore } from 'bentocache'
 import { memoryDriver } from 'bentocache/drivers/memory'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { HearsayNode } from '../../index.ts'
+import { cache as cachePlugin } from '../../plugins/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { withHearsayBus } from './index.ts'
 
@@ -66,6 +67,44 @@ describe('the bentocache bus', () => {
     expect(await read()).toEqual([undefined, undefined])
   })
 
+  it.each([true, false])('does not stay stale on a node that starts in a partition (cache plugin: %s)', async (has) => {
+    const net = virtualNetwork()
+    const options = () => ({ plugins: has ? [cachePlugin()] : [] })
+    const [a, b, old] = (await net.createCluster(3, options)) as HearsayNode[] as [
+      HearsayNode,
+      HearsayNode,
+      HearsayNode,
+    ]
+    await net.advance(5000)
+    net.partition([a, b], [old])
+    await net.advance(30_000)
+    const next = await net.createNode({ ...options(), join: [b.name, old.name] })
+    net.partition([a, b], [next])
+    const users = createCache(next).namespace('users')
+    await net.settle(next.ready.then(() => old.leave()))
+    await net.advance(20_000)
+    const read = (value: string) => users.getOrSet({ key: 'k', factory: () => value, skipBusNotify: true })
+    expect([await read('old'), await read('unused')]).toEqual(['old', 'old'])
+    await createCache(a).namespace('users').delete({ key: 'k' })
+    if (has) await net.advance(10_000)
+    else {
+      await net.settle(a.leave())
+      net.heal()
+      await net.advance(60_000)
+    }
+    expect(await read('new')).toBe('new')
+  })
+
+  it('keeps L1 while the cache plugin confirms that all members are reachable', async () => {
+    const net = virtualNetwork()
+    const [a] = await net.createCluster(2, { plugins: [cachePlugin()] })
+    await net.advance(5000)
+    const reader = createCache(a as HearsayNode)
+    await reader.set({ key: 'k', value: 'kept' })
+    await net.advance(30_000)
+    expect(await reader.get({ key: 'k' })).toBe('kept')
+  })
+
   it('warns that a write after the node has left does not reach other members', async () => {
     const { net, a, writer } = await twoCaches()
     const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
@@ -123,7 +162,11 @@ describe('the bentocache bus', () => {
     expect(await read()).toEqual(['old', undefined])
   })
 
-  it.each(['null', '["id",{"type":"delete","namespace":"app"}]'])('clears L1 after the message %s', async (text) => {
+  it.each([
+    'null',
+    '["id",{"type":"delete","namespace":"app"}]',
+    '["id",{"type":"delete","namespace":"app","keys":[{"toString":1}]}]',
+  ])('clears L1 after the message %s', async (text) => {
     const { net, a, read } = await twoCaches()
     await a.topic('bentocache.notifications:main').publish(text)
     await net.advance(500)

@@ -1,15 +1,12 @@
 import { errorMessage, HearsayError } from '../../base/errors.ts'
 import type { BaseNode } from '../../node/base-node.ts'
+import type { CacheApi } from '../../plugins/cache/index.ts'
 import type { PubSubApi, Topic } from '../../plugins/pubsub/index.ts'
 import { type Codec, decodeText } from '../../plugins/shared/codec.ts'
+import { guardStaleness, type LocalCache } from './staleness-guard.ts'
 
 /** The parts of a node that the bus uses. */
-export type BusNode = Pick<BaseNode, 'events' | 'members'> & Pick<PubSubApi, 'topic'>
-
-/** A store's L1 driver. Clearing it also clears its namespaces. */
-export interface LocalCache {
-  clear(): unknown
-}
+export type BusNode = Pick<BaseNode, 'events' | 'members'> & Pick<PubSubApi, 'topic'> & Partial<CacheApi>
 
 /** bentocache's `CacheBusMessage`. */
 interface BusMessage {
@@ -27,7 +24,7 @@ const CODEC: Codec<Envelope> = {
   encode: (envelope) => JSON.stringify(envelope),
   decode(payload) {
     const envelope = JSON.parse(decodeText(payload)) as Envelope
-    if (Array.isArray(envelope[1].keys)) return envelope
+    if (envelope[1].keys.every((key) => typeof key !== 'object' || key === null)) return envelope
     throw new TypeError('not a bentocache message')
   },
 }
@@ -46,6 +43,8 @@ export class BusDriver {
     this.#node = node
     this.#local = local
     this.#hasL2 = hasL2
+    const markers = node.cache && guardStaleness(node as CacheApi, local)
+    this.#disconnected.signal.addEventListener('abort', () => void markers?.close())
   }
 
   setId(id: string): this {

@@ -1,6 +1,7 @@
 import { badOption } from '../../base/errors.ts'
 import { checkNode } from '../../plugins/shared/check-node.ts'
-import { BusDriver, type BusNode, type LocalCache } from './bus-driver.ts'
+import { BusDriver, type BusNode } from './bus-driver.ts'
+import type { LocalCache } from './staleness-guard.ts'
 
 /** The parts of a `bentostore()` that the bus uses. */
 export interface BentoStoreLike {

@@ -176,3 +176,17 @@ describe('HearsayPubSub', () => {
     for (const call of calls) await expect(async () => call()).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
   })
 })
+
+describe('a member that is cut off before its first event', () => {
+  it('causes a gap when it crashes', async () => {
+    const net = virtualNetwork()
+    const [a, b] = [await net.createNode({ name: 'a' }), await net.createNode({ name: 'b', join: 'a' })]
+    const [publisher, subscriber] = [new HearsayPubSub(a), new HearsayPubSub(b)]
+    const next = subscriber.asyncIterableIterator('t').next()
+    await net.advance(2000)
+    net.partition([a], [b])
+    await publisher.publish('t', 1)
+    net.cutPower(a)
+    await expect(net.settle(next, 120_000)).rejects.toMatchObject({ code: 'ERR_MISSED_MESSAGES' })
+  })
+})

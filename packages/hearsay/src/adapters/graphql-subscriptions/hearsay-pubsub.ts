@@ -43,14 +43,15 @@ interface Subscriber {
  */
 const GRACE_MICROTASKS = 100
 
-/** The payload stays encoded, so that a node decodes only the triggers that it subscribes to. */
-type Envelope = readonly [trigger: string, payload: Uint8Array]
+/** The payload stays encoded, so that a node decodes only the triggers that it subscribes to. An engine starts with `null`. */
+type Envelope = readonly [trigger: string | null, payload: Uint8Array]
 
 const ENVELOPE: Codec<Envelope> = {
   encode: encodeStructured,
   decode(bytes) {
     const value = decodeStructured(bytes)
-    if (Array.isArray(value) && typeof value[0] === 'string' && isUint8Array(value[1])) return [value[0], value[1]]
+    if (Array.isArray(value) && (typeof value[0] === 'string' || value[0] === null) && isUint8Array(value[1]))
+      return [value[0], value[1]]
     throw new TypeError('not a message of HearsayPubSub')
   },
 }
@@ -77,7 +78,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
   readonly #limit: number
   readonly #throwsOnGap: boolean
   readonly #byId = new Map<number, Subscriber>()
-  readonly #byTrigger = new Map<string, Set<Subscriber>>()
+  readonly #byTrigger = new Map<string | null, Set<Subscriber>>()
   /** Open only while there are subscribers, so that a node that only publishes receives nothing. */
   #receiver: Topic<Envelope> | undefined
   #lastId = 0
@@ -95,6 +96,8 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
     this.#throwsOnGap = onGap === 'throw'
     this.#openTopic = () => node.topic(topic, { codec: ENVELOPE })
     this.#publisher = this.#openTopic()
+    // Members report a gap only for a publisher that they have heard of. This fails only if the node is leaving.
+    this.#publisher.publish([null, new Uint8Array(0)]).catch(() => {})
   }
 
   /** The number of triggers that have subscribers on this engine. */
@@ -188,7 +191,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
     }
   }
 
-  #hasFullIterator(trigger: string): boolean {
+  #hasFullIterator(trigger: string | null): boolean {
     for (const { iterator } of this.#byTrigger.get(trigger) ?? [])
       if ((iterator?.length ?? 0) >= this.#limit) return true
     return false
@@ -196,7 +199,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
 
   #deliver({ value: [trigger, bytes], from, sequence }: TopicMessage<Envelope>): void {
     const subscribers = this.#byTrigger.get(trigger)
-    if (subscribers === undefined) return
+    if (subscribers === undefined || trigger === null) return
     let payload: unknown
     try {
       payload = this.#codec.decode(bytes)

@@ -27,13 +27,14 @@ export class HearsayAdapter extends Adapter implements Receiver {
   }
 
   override close(): void {
+    this.nsp.server.engine ??= { close() {} } // io.close() calls it next, also on a server without a port
     this.#channel.remove(this.nsp.name, this)
   }
 
   override broadcast(packet: Packet, options: BroadcastOptions): void {
     if (options.flags?.local === true) return super.broadcast(packet, options)
     const frames = this.#codec.toFrames(packet)
-    this.#channel.publish(this.#command('broadcast', options), frames)
+    this.#channel.tryPublish(this.#command('broadcast', options), frames)
     this.#channel.flush()
     super.broadcast(new EncodedEvent(frames, () => packet.data), options)
   }
@@ -53,9 +54,8 @@ export class HearsayAdapter extends Adapter implements Receiver {
       count++
       ack(value)
     }
-    const isLocal = options.flags?.local === true
-    const remote = isLocal ? Promise.resolve() : this.#call('broadcast', options, this.#codec.toFrames(packet), onAck)
-    remote.then(
+    const frames = options.flags?.local === true ? undefined : this.#codec.toFrames(packet)
+    new Promise((resolve) => resolve(frames && this.#call('broadcast', options, frames, onAck))).then(
       () => safely(() => onCount(count)),
       (error: HearsayError) => error.code === 'ERR_TIMEOUT' || this.#channel.report(error), // socket.io has its own timer
     )
@@ -72,17 +72,17 @@ export class HearsayAdapter extends Adapter implements Receiver {
   }
 
   override addSockets(options: BroadcastOptions, targets: string[]): void {
-    if (options.flags?.local !== true) this.#channel.publish({ ...this.#command('join', options), targets })
+    if (options.flags?.local !== true) this.#channel.tryPublish({ ...this.#command('join', options), targets })
     super.addSockets(options, targets)
   }
 
   override delSockets(options: BroadcastOptions, targets: string[]): void {
-    if (options.flags?.local !== true) this.#channel.publish({ ...this.#command('leave', options), targets })
+    if (options.flags?.local !== true) this.#channel.tryPublish({ ...this.#command('leave', options), targets })
     super.delSockets(options, targets)
   }
 
   override disconnectSockets(options: BroadcastOptions, close: boolean): void {
-    if (options.flags?.local !== true) this.#channel.publish({ ...this.#command('disconnect', options), close })
+    if (options.flags?.local !== true) this.#channel.tryPublish({ ...this.#command('disconnect', options), close })
     super.disconnectSockets(options, close)
   }
 
@@ -126,9 +126,16 @@ export class HearsayAdapter extends Adapter implements Receiver {
   async #onFetch(options: BroadcastOptions, response: Response): Promise<void> {
     for (const socket of (await super.fetchSockets(options)) as Socket[]) {
       const { sessionStore: _circular, ...handshake } = socket.handshake
-      response.write(() =>
-        this.#codec.encodeValue({ id: socket.id, handshake, rooms: [...socket.rooms], data: socket.data }),
-      )
+      const { id, data } = socket
+      const rooms = [...socket.rooms]
+      const bare = {
+        id,
+        handshake: { ...handshake, auth: {} },
+        rooms: rooms.filter((room) => typeof room === 'string'),
+        data: {},
+      }
+      const choices = [{ id, handshake, rooms, data }, { ...bare, data }, { ...bare, handshake }, bare]
+      response.write(() => this.#encodeFirst([...choices, { ...bare, rooms: [id] }], `a part of socket ${id}`))
     }
     response.end()
   }
@@ -144,10 +151,27 @@ export class HearsayAdapter extends Adapter implements Receiver {
     response.onEnd = () => {
       if (due > 0) for (const socket of this.nsp.sockets.values()) socket.acks.delete(packet.id as number)
     }
-    super.broadcastWithAck(packet, options, add, (value: unknown) => {
-      response.write(() => this.#codec.encodeValue(value))
-      add(-1)
-    })
+    try {
+      super.broadcastWithAck(packet, options, add, (value: unknown) => {
+        response.write(() => this.#encodeFirst([value, undefined], "a client's acknowledgement"))
+        add(-1)
+      })
+    } catch (error) {
+      // The caller's stack may have had just enough room for a deeply nested value.
+      response.end(new HearsayError('ERR_NOT_PLAIN', `the event cannot be sent to clients: ${errorMessage(error)}`))
+    }
+  }
+
+  /** Encodes the first value that can be sent, so that one client's data does not spoil a whole response. */
+  #encodeFirst([value, ...fallbacks]: readonly unknown[], what: string): Frame[] {
+    try {
+      return this.#codec.encodeValue(value)
+    } catch (error) {
+      if (fallbacks.length === 0) throw error
+      const { code, message } = error as HearsayError
+      if (what !== '') this.#channel.report(new HearsayError(code, `${what} is left out of a response: ${message}`))
+      return this.#encodeFirst(fallbacks, '')
+    }
   }
 
   #respond(response: Response, value: unknown): void {

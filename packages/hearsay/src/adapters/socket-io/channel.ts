@@ -70,7 +70,7 @@ export class Channel {
     this.#name = `_hearsay_socket.io/${key}`
     this.#publisher = node.topic(this.#name)
     this.#servers = new Servers(node, this.#name)
-    void node.seedsTried.then(() => (this.#hasJoined = true))
+    void node.ready.then(() => (this.#hasJoined = true))
   }
 
   add(nsp: string, receiver: Receiver, replaces: unknown): void {
@@ -91,6 +91,15 @@ export class Channel {
   /** @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_NOT_PLAIN` */
   publish(header: TopicHeader, frames?: readonly Frame[]): void {
     this.#publisher.publish(encodeMessage(header, frames)).catch((error: Error) => this.report(error))
+  }
+
+  /** Like {@link publish}, but reports every error, for a command that the local clients get anyway. */
+  tryPublish(command: Command, frames?: readonly Frame[]): void {
+    try {
+      this.publish(command, frames)
+    } catch (error) {
+      this.report(error as Error)
+    }
   }
 
   /** Sends what was published before the caller writes to its own clients, which can take long. A burst stays batched. */
@@ -130,7 +139,7 @@ export class Channel {
       this.#calls.set(info.id, call)
       this.#publisher.publish(payload).then(() => this.#review(call), settle)
       if (this.#hasJoined) this.#expect(call, info, false)
-      else void this.#node.seedsTried.then(() => this.#expect(call, info, true))
+      else void this.#node.ready.then(() => this.#expect(call, info, true))
     })
   }
 

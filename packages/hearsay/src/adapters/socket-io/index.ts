@@ -34,8 +34,8 @@ const channels = new WeakMap<AdapterNode, Map<string, Channel>>()
 /**
  * Creates a socket.io adapter that connects the servers of a hearsay cluster. It replaces `@socket.io/redis-adapter`.
  *
- * With it, `emit()` and the other methods that reach all servers throw `ERR_NOT_PLAIN` for a value that socket.io's parser
- * cannot encode, and `ERR_TOO_LARGE` above 16 MiB. Nothing is sent in those cases.
+ * With it, `emit()` throws `ERR_NOT_PLAIN` for a value that socket.io's parser cannot encode, and sends nothing. An event
+ * above 16 MiB reaches only the local clients, and `onError` gets `ERR_TOO_LARGE`.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if the node has `broadcasts: false`; `ERR_CLOSED`.
  *   `io.adapter()` throws `ERR_UNSUPPORTED` if the server has `connectionStateRecovery`, and `ERR_BAD_OPTION` if another

@@ -1,7 +1,7 @@
 import { errorMessage, HearsayError } from '../../base/errors.ts'
 
 /** The limit of a topic message and of a request. */
-const MAX_MESSAGE_BYTES = 16 * 1024 * 1024
+export const MAX_MESSAGE_BYTES: number = 16 * 1024 * 1024
 const NEWLINE = 10
 
 /** A piece of a packet, as socket.io's parser encodes it. */

@@ -1,6 +1,9 @@
-import { type Frame, serialize } from './messages.ts'
+import { HearsayError } from '../../base/errors.ts'
+import { type Frame, MAX_MESSAGE_BYTES, serialize } from './messages.ts'
 
 const ACK = 3
+/** The room that a message needs for its header, and for the size of each frame. */
+const OVERHEAD_BYTES = { header: 1024, frame: 10 }
 
 /** A socket.io packet. */
 export interface Packet {
@@ -25,6 +28,7 @@ export interface Namespace {
   readonly adapter?: unknown
   readonly sockets: ReadonlyMap<string, Socket>
   readonly server: {
+    engine?: { close(): void }
     readonly encoder: { encode(packet: Packet): unknown[] }
     readonly _parser: { readonly Decoder: new (options: object) => Decoder }
     readonly _opts: { readonly connectionStateRecovery?: unknown }
@@ -73,9 +77,17 @@ export class PacketCodec {
     return serialize(() => this.encode({ ...packet, nsp: this.#nsp.name }).map(toFrame))
   }
 
-  /** Encodes a packet whose data is the value. @throws {HearsayError} `ERR_NOT_PLAIN` */
+  /** Encodes a packet whose data is the value. @throws {HearsayError} `ERR_NOT_PLAIN` or `ERR_TOO_LARGE` */
   encodeValue(value: unknown): Frame[] {
-    return this.toFrames({ type: ACK, id: 0, data: value === undefined ? [] : [value] })
+    const frames = this.toFrames({ type: ACK, id: 0, data: value === undefined ? [] : [value] })
+    const bytes = frames.reduce(
+      (sum, frame) => sum + Buffer.byteLength(frame) + OVERHEAD_BYTES.frame,
+      OVERHEAD_BYTES.header,
+    )
+    if (bytes > MAX_MESSAGE_BYTES)
+      throw new HearsayError('ERR_TOO_LARGE', `a value of ${bytes} bytes exceeds the limit of 16 MiB: split the data`)
+    if (frames.length > 1) serialize(() => this.decode(frames)) // a client's data can imitate an attachment
+    return frames
   }
 
   /** Returns the data of each packet. Throws if one is malformed. */

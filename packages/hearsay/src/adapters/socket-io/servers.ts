@@ -4,7 +4,7 @@ import type { PubSubApi } from '../../plugins/pubsub/index.ts'
 import type { RpcApi } from '../../plugins/rpc/index.ts'
 
 /** The parts of a node that the socket.io adapter uses. Every node has them. */
-export type AdapterNode = Pick<BaseNode, 'instance' | 'isClosed' | 'seedsTried' | 'member' | 'members'> &
+export type AdapterNode = Pick<BaseNode, 'instance' | 'isClosed' | 'ready' | 'member' | 'members'> &
   Pick<PubSubApi, 'topic'> &
   RpcApi & { events(options: { readonly signal: AbortSignal }): AsyncIterable<{ readonly type: string }> }
 

@@ -268,6 +268,21 @@ describe('calls', () => {
     expect(await net.settle(fetchIds(d.io))).toEqual(idsOf(a, b, c, d))
   })
 
+  it('time out on a server that cannot reach its seeds', async () => {
+    const { net, serve } = await start()
+    const d = await serve(await net.createNode({ name: 'd', join: '10.9.9.9:7946' }))
+    await net.advance(30_000)
+    await expect(net.settle(d.io.fetchSockets())).rejects.toEqual(withCode('ERR_TIMEOUT'))
+  })
+
+  it('do not wait for a server without a port that has closed', async () => {
+    const { net, a } = await start()
+    const io = new Server({ adapter: createAdapter(await net.createNode({ join: 'a' })) })
+    await net.advance(1000)
+    await io.close()
+    expect(await net.settle(a.io.sockets.adapter.serverCount())).toBe(3)
+  })
+
   it('count a member whose server has just started, before its announcement arrives', async () => {
     const { net, a, b, c, serve, fetchIds } = await start()
     const node = await net.createNode({ name: 'd', join: 'a' })
@@ -358,7 +373,58 @@ describe('bad input', () => {
     ['an oversized value', Buffer.alloc(16 * 1024 * 1024), 'ERR_TOO_LARGE'],
   ]
 
-  it.each(values)('%s is an error for the caller, and reaches nobody', async (_name, value, code) => {
+  it('an oversized event reaches the local clients, and is reported', async () => {
+    const { net, a, b } = await start()
+    const [value, room] = [Buffer.alloc(16 * 1024 * 1024), 'x'.repeat(16 * 1024 * 1024)]
+    a.io.emit('large', value)
+    const acks = a.io.timeout(100).emitWithAck('acknowledged', value)
+    await expect(net.settle(acks)).rejects.toMatchObject({ responses: [a.client.id] })
+    a.io.socketsJoin(room)
+    a.io.to(room).emit('in the room')
+    await net.advance(200)
+    expect(a.client.events.map(([name]) => name)).toEqual(['large', 'acknowledged', 'in the room'])
+    expect([a.errors, b.client.events, b.gaps]).toEqual([Array(4).fill(withCode('ERR_TOO_LARGE')), [], []])
+    expect(() => a.io.serverSideEmit('bad', value)).toThrow(withCode('ERR_TOO_LARGE'))
+    await expect(a.io.serverSideEmitWithAck('bad', value)).rejects.toEqual(withCode('ERR_TOO_LARGE'))
+  })
+
+  const fromClients: typeof values = [
+    ...values,
+    ['a deeply nested value', JSON.parse(`${'['.repeat(20_000)}${']'.repeat(20_000)}`), 'ERR_NOT_PLAIN'],
+    ['a forged attachment', [{ _placeholder: true, num: 9 }, Buffer.from([1])], 'ERR_NOT_PLAIN'],
+  ]
+
+  it.each(fromClients)('%s in a socket is left out of fetchSockets(), and reported', async (_name, value, code) => {
+    const { net, a, b, connect } = await start()
+    const other = await connect(b.io)
+    Object.assign(b.io.sockets.sockets.get(b.client.id)?.data, { value })
+    Object.assign(b.io.sockets.sockets.get(other.id)?.handshake.auth ?? {}, { value })
+    Object.assign(b.io.sockets.sockets.get(other.id)?.data, { user: 'b' })
+    const sockets = await net.settle(a.io.fetchSockets())
+    expect(sockets).toHaveLength(4)
+    expect(sockets.find(({ id }) => id === b.client.id)?.data).toEqual({})
+    expect(sockets.find(({ id }) => id === other.id)).toMatchObject({ handshake: { url: '/' }, data: { user: 'b' } })
+    expect(b.errors).toEqual([withCode(code), withCode(code)])
+  })
+
+  it.each(fromClients)("%s in a client's acknowledgement affects no other", async (_name, value, code) => {
+    const { net, a, b, c, connect } = await start()
+    const other = await connect(b.io)
+    b.client.acknowledge = undefined
+    const socket = b.io.sockets.sockets.get(b.client.id) as object
+    const acks = a.io.timeout(1000).emitWithAck('who')
+    await net.until(() => b.client.events.length > 0)
+    for (const ack of Reflect.get(socket, 'acks').values()) ack(value)
+    expect((await net.settle(acks)).sort()).toEqual([...[...idsOf(a, c), other.id].sort(), undefined])
+    expect(b.errors).toEqual([withCode(code)])
+  })
+
+  it('a forged attachment in serverSideEmit() is an error for the caller, and no gap for the others', async () => {
+    const { a } = await start()
+    expect(() => a.io.serverSideEmit('bad', fromClients.at(-1)?.[1])).toThrow(withCode('ERR_NOT_PLAIN'))
+  })
+
+  it.each(values.slice(0, 3))('%s is an error for the caller, and reaches nobody', async (_name, value, code) => {
     const { net, a, b } = await start()
     expect(() => a.io.emit('bad', value)).toThrow(withCode(code))
     expect(() => a.io.serverSideEmit('bad', value)).toThrow(withCode(code))
@@ -372,9 +438,7 @@ describe('bad input', () => {
   it.each(values)('%s in a response is an error for the caller', async (_name, value, code) => {
     const { net, a, b, c } = await start({}, NEVER)
     b.io.on('ask', (ack) => ack(value))
-    Object.assign(b.io.sockets.sockets.get(b.client.id)?.data, { value })
     await expect(net.settle(a.io.serverSideEmitWithAck('ask'))).rejects.toEqual(withCode(code))
-    await expect(net.settle(a.io.fetchSockets())).rejects.toEqual(withCode(code))
     expect(await net.settle(a.io.in(c.client.id).fetchSockets())).toHaveLength(1)
   })
 

@@ -77,6 +77,17 @@ describe('YjsDocument', () => {
     await net.until(() => texts.every((text) => text.toJSON() === 'Hello, dear world'))
   })
 
+  it.each([300, 20_000])('refuses a value that is nested %i levels deep, and loses no later edit', async (depth) => {
+    const node = await virtualNetwork().createNode()
+    const [first, second] = [node.crdt('notes', YjsDocument), node.crdt('notes', YjsDocument)]
+    const value = JSON.parse(`${'['.repeat(depth)}${']'.repeat(depth)}`)
+    expect(() => first.value.doc.getMap('m').set('deep', value)).toThrow(
+      expect.objectContaining({ code: 'ERR_NOT_PLAIN' }),
+    )
+    first.value.doc.getMap('m').set('later', [[1]])
+    expect(second.value.doc.getMap('m').toJSON()).toEqual({ later: [[1]] })
+  })
+
   it('can be opened twice on one node, and rejects edits through a closed handle', async () => {
     const net = virtualNetwork()
     const node = await net.createNode({ name: 'x' })

@@ -6,6 +6,8 @@ import { YjsState } from './yjs-state.ts'
 
 /** Transaction origin of updates that come from a peer or from another handle on this node. */
 const REMOTE_ORIGIN = Symbol('others')
+/** Yjs encodes values recursively, and loses all later edits of a `Y.Doc` after a stack overflow. */
+const MAX_DEPTH = 256
 
 /**
  * A Yjs document for collaborative editing, replicated by hearsay.
@@ -31,7 +33,8 @@ export class YjsDocument {
 
   /**
    * The `Y.Doc` to edit or to bind to an editor. An edit throws `ERR_TOO_LARGE` if it would take the document over 8 MiB,
-   * and `ERR_CLOSED` after `close()`. Yjs cannot roll an edit back, so that `Y.Doc` then refuses all edits. Read this
+   * `ERR_NOT_PLAIN` for a value that is nested over 256 levels deep, and `ERR_CLOSED` after `close()`.
+   * Yjs cannot roll an edit back, so that `Y.Doc` then refuses all edits. Read this
    * property again to get a new one, without the refused edit.
    */
   get doc(): Y.Doc {
@@ -44,17 +47,39 @@ export class YjsDocument {
     const doc = new Y.Doc()
     Y.applyUpdate(doc, Y.encodeStateAsUpdate(this.#shared), REMOTE_ORIGIN)
     const unfollow = follow(this.#shared, new WeakRef(doc))
-    doc.on('update', (update: Uint8Array, origin: unknown) => {
+    const attempt = (origin: unknown, step: () => void): void => {
       try {
-        if (origin !== REMOTE_ORIGIN) this.#context.apply(YjsState.of(update))
+        if (origin !== REMOTE_ORIGIN) step()
       } catch (error) {
         this.#doc = undefined
         unfollow()
         refuseEdits(doc, error)
         throw error
       }
-    })
+    }
+    doc.on('afterTransactionCleanup', (transaction) => attempt(transaction.origin, () => checkDepth(transaction)))
+    doc.on('update', (update, origin) => attempt(origin, () => this.#context.apply(YjsState.of(update))))
     return doc
+  }
+}
+
+/** @throws {HearsayError} `ERR_NOT_PLAIN` if a transaction has inserted a value that is too deep. */
+function checkDepth({ doc, beforeState, afterState }: Y.Transaction): void {
+  const isTooDeep = (value: unknown, room: number): boolean =>
+    typeof value === 'object' &&
+    value !== null &&
+    !ArrayBuffer.isView(value) &&
+    (room < 0 || Object.values(value).some((inner) => isTooDeep(inner, room - 1)))
+  for (const [client, end] of afterState) {
+    const [start, structs = []] = [beforeState.get(client) ?? 0, doc.store.clients.get(client)]
+    for (const { id, content } of start < end ? (structs.slice(Y.findIndexSS(structs, start)) as Y.Item[]) : []) {
+      const { arr, embed, value } = (content ?? {}) as Partial<Y.ContentAny & Y.ContentEmbed & Y.ContentFormat>
+      if (isTooDeep(arr?.slice(Math.max(0, start - id.clock)) ?? [embed, value], MAX_DEPTH))
+        throw new HearsayError(
+          'ERR_NOT_PLAIN',
+          `a value in a Yjs document is nested over ${MAX_DEPTH} levels deep: flatten it`,
+        )
+    }
   }
 }
 

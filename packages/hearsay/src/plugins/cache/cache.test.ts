@@ -428,6 +428,32 @@ describe('a node that starts during a partition', () => {
     await net.until(() => reader.isConfirmed && caches[0].get('k') === undefined, 10_000)
   })
 
+  it('keeps the bound if only members without the plugin are on its side', async () => {
+    const { net, nodes, caches } = await cluster(2)
+    const agent = await net.createNode({ join: nodes[0].name })
+    await net.advance(30_000)
+    net.partition(nodes, [agent])
+    await net.advance(30_000)
+    const next = await net.createNode({ join: agent.name, plugins: [cache()] })
+    net.partition(nodes, [next])
+    const reader = next.cache('c')
+    await net.advance(5000)
+    await reader.wrap('k', () => 'old')
+    await caches[0].invalidate('k')
+    await net.advance(10_000)
+    expect(reader.get('k')).toBeUndefined()
+    expect(next.findings().map(({ code }) => code)).toContain('ERR_CACHE_UNCONFIRMED')
+    net.heal()
+    await net.until(() => reader.isConfirmed, 90_000)
+  })
+
+  it('is confirmed if it is the first member with the plugin', async () => {
+    const net = virtualNetwork()
+    await net.createCluster(3)
+    const first = (await net.createNode({ join: 'node-1', plugins: [cache()] })).cache('c')
+    await net.until(() => first.isConfirmed, 3000)
+  })
+
   it('is confirmed at once if the only member that it replaces knew of no other', async () => {
     const { net, nodes } = await cluster(1)
     const next = await net.createNode({ join: nodes[0].name, plugins: [cache()] })

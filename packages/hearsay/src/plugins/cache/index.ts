@@ -6,6 +6,7 @@ import { INVALIDATION_PROTOCOL, Invalidations } from '../../protocols/disseminat
 import { ring } from '../ring/index.ts'
 import { DrainState } from '../shared/drain-state.ts'
 import type { Cache, CacheApi, CacheOptions, CachePluginOptions, CachePluginStats, CacheGapReason } from './api.ts'
+import { searchForMembers } from './member-search.ts'
 import { type CacheControl, type CacheOwner, describeRedisBacklog, OpenCache } from './open-cache.ts'
 import { checkCacheOptions, checkDuration } from './options.ts'
 
@@ -73,6 +74,8 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
       })
 
       const state: DrainState = new DrainState(context, async ({ report }) => {
+        await state.until(() => waiting.size === 0)
+        for (const open of caches.values()) open.handOver()
         await state.until(() => waiting.size === 0 && !layer.isPending && (state.isReady || isolated.size === 0))
         for (const name of new Set([...layer.unconfirmed, ...isolated, ...[...waiting].map((call) => call.name)])) {
           const message = `not every member has confirmed the invalidations of cache "${name}": call clear() on another member`
@@ -85,6 +88,7 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
         const deadline = host.now() + FINAL_WAIT_MS
         await state.until(() => !layer.isPending || host.now() >= deadline)
       })
+      searchForMembers(context, layer, () => mounted.peers.neighbors.length, failedTimeoutMs)
       context.hook('close', async () => void (await Promise.all([...caches.values()].map((open) => open.close()))))
       context.stats(() => {
         const open = [...caches.values()].map((control) => control.stats())
@@ -94,7 +98,7 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
         if (caches.size === 0) return []
         if (layer.failed.length === 0) {
           if (layer.lost.length === 0) return []
-          const message = `the caches reload entries after maxStaleMs, because these members stopped before they confirmed this node, and may have known of others behind a partition: ${layer.lost.slice(0, 5).join(', ')}`
+          const message = `the caches reload entries after maxStaleMs, because this node has lost contact with these members before it was confirmed, and may be in a partition: ${layer.lost.slice(0, 5).join(', ')}`
           const advice = 'repair the network if it is partitioned; otherwise this ends after failedTimeoutMs'
           return [{ code: 'ERR_CACHE_UNCONFIRMED', message, advice }]
         }

@@ -46,7 +46,7 @@ export interface CacheOwner {
   /** Sends invalidations to the other members, once it is known whether Redis has them. */
   publish(cache: string, items: readonly Item[], isInRedis: boolean | Promise<boolean>): Promise<void>
   /** Returns an open cache. */
-  readonly find: (cache: string) => OriginCache | undefined
+  readonly find: (cache: string) => CacheControl | undefined
   onClosed(cache: string): void
 }
 
@@ -54,6 +54,8 @@ export interface CacheOwner {
 export interface CacheControl extends OriginCache {
   onInvalidated(items: readonly Invalidation[]): void
   onGap(reason: CacheGapReason): void
+  /** Passes the invalidations that Redis has missed on to the members, some of which may be new. Returns if there are any. */
+  handOver(): boolean
   isRedisBehind(): boolean
   stats(): CacheStats
   close(): Promise<void>
@@ -99,7 +101,12 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
       this.#drop(EVERYTHING)
       safely(() => this.emit('gap', { reason }))
     },
-    isRedisBehind: () => this.#redis?.isBehind === true,
+    handOver: () => {
+      const missed = this.#redis?.missed ?? []
+      if (missed.length > 0 && !this.#owner.hasLeft()) void this.#owner.publish(this.name, missed, false)
+      return missed.length > 0
+    },
+    isRedisBehind: () => (this.#redis?.missed.length ?? 0) > 0,
     stats: () => ({
       name: this.name,
       isConfirmed: this.isConfirmed,
@@ -122,7 +129,11 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     this.#entries = new Entries(store ?? new BoundedMap<string, never>(DEFAULT_ENTRIES))
     this.#invalidationTimes = new InvalidationTimes(context.host.elapsed())
     // A member that has joined during a failure of Redis may have read what these invalidations remove.
-    const onRecovered = (items: readonly Item[]): void => void owner.publish(name, items, true)
+    const onRecovered = (items: readonly Item[]): void => {
+      void owner.publish(name, items, true)
+      if (this.#isClosed)
+        owner.find(name)?.onInvalidated(items.map((item) => ({ ...item, cache: name, isInRedis: true })))
+    }
     this.#redis = redis && new RedisLevel(context, redis, name, redisTimeoutMs, onRecovered)
     this.#leases = coalesce === 'cluster' ? new Leases(context.host, owner.rings, name, coalesceTimeoutMs) : undefined
   }
@@ -177,12 +188,10 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     this.#owner.onClosed(this.name)
     this.#drop(EVERYTHING)
     for (const fail of this.#running) fail(this.#closedError())
-    if (this.control.isRedisBehind())
-      this.#owner.context.warn({
-        code: 'ERR_UNCONFIRMED',
-        message: describeRedisBacklog(this.name),
-        peer: `cache ${this.name}`,
-      })
+    const { context } = this.#owner
+    const isBehind = this.control.handOver()
+    if (isBehind)
+      context.warn({ code: 'ERR_UNCONFIRMED', message: describeRedisBacklog(this.name), peer: `cache ${this.name}` })
     this.#redis?.close()
     await this.#leases?.close()
   }

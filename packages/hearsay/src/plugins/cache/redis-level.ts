@@ -7,6 +7,8 @@ import { withDeadline } from './deadline.ts'
 
 /** After a failure, Redis is not used for this long. */
 const RETRY_MS = 1000
+/** How long a closed cache keeps trying to apply its backlog. */
+const CLOSED_RETRY_MS = 3_600_000
 /** More invalidations than this are applied in several calls, or as one `clear` if Redis is failing. */
 const MAX_ITEMS = 1000
 
@@ -76,8 +78,8 @@ export class RedisLevel {
   #flushing: Promise<void> | undefined
   #cancelRetry: (() => void) | undefined
   #isFailing = false
-  #isApplying = false
-  #isClosed = false
+  #applying: readonly Item[] = []
+  #retryUntil = Number.POSITIVE_INFINITY
   errors = 0
 
   /** @param onRecovered - Receives this node's invalidations that reached Redis only after a failure. */
@@ -122,14 +124,16 @@ export class RedisLevel {
     return !this.#isFailing
   }
 
-  /** Whether Redis has failed, and lacks invalidations. */
-  get isBehind(): boolean {
-    return this.#isFailing && (this.#backlog.length > 0 || this.#isApplying)
+  /** The invalidations that Redis lacks, if it has failed. */
+  get missed(): readonly Item[] {
+    return this.#isFailing ? [...this.#applying, ...this.#backlog] : []
   }
 
+  /** Stops retrying, unless Redis lacks invalidations. */
   close(): void {
-    this.#isClosed = true
-    this.#cancelRetry?.()
+    const isBehind = this.#backlog.length + this.#applying.length > 0
+    this.#retryUntil = this.#context.host.now() + (isBehind ? CLOSED_RETRY_MS : 0)
+    if (!isBehind) this.#cancelRetry?.()
   }
 
   /** Waits for the invalidations that this node knows of now, and returns whether Redis has them. */
@@ -148,9 +152,9 @@ export class RedisLevel {
     const backlog = this.#backlog.splice(0)
     // A retry makes a call even without a backlog, to find out whether Redis responds.
     for (let start = 0; start < Math.max(backlog.length, Number(isRetry)); start += MAX_ITEMS) {
-      this.#isApplying = backlog.length > 0
+      this.#applying = backlog
       const isApplied = await this.#apply(backlog.slice(start, start + MAX_ITEMS))
-      this.#isApplying = false
+      this.#applying = []
       if (isApplied) continue
       this.#backlog = backlog.concat(this.#backlog)
       return
@@ -178,7 +182,7 @@ export class RedisLevel {
     } catch (error) {
       this.errors++
       this.#isFailing = true
-      if (this.#isClosed) return undefined
+      if (this.#context.node.isClosed || host.now() >= this.#retryUntil) return undefined
       const message = `cache "${this.#name}" works without Redis until it responds again: ${errorMessage(error)}`
       this.#context.warn({ code: 'ERR_REDIS', message })
       this.#cancelRetry ??= host.schedule(RETRY_MS, () => {

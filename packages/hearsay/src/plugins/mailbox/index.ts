@@ -68,8 +68,8 @@ export function mailbox(...none: []): Plugin<MailboxApi> {
     name: 'mailbox',
     setup(context) {
       const stores = context.use(store())
-      const mailboxes = new Map<string, Mailbox>()
-      context.diagnose(() => [...mailboxes.values()].flatMap((open) => Mailbox.findingsOf(open)))
+      const mailboxes = new Set<Mailbox>()
+      context.diagnose(() => [...mailboxes].flatMap((open) => Mailbox.findingsOf(open)))
       return {
         async mailbox(name, options = {}) {
           const length = utf8Length(checkString('a mailbox name', name))
@@ -85,9 +85,8 @@ export function mailbox(...none: []): Plugin<MailboxApi> {
             conflicts: { '': 'all' },
             maxValueBytes: MAX_MESSAGE_BYTES + RECORD_OVERHEAD_BYTES,
           })
-          const opened = await Mailbox.open(context, name, records, settings)
-          for (const [other, { isClosed }] of mailboxes) if (isClosed) mailboxes.delete(other)
-          mailboxes.set(name, opened)
+          const opened = await Mailbox.open(context, name, records, settings, (closed) => mailboxes.delete(closed))
+          if (!opened.isClosed) mailboxes.add(opened)
           return opened
         },
       }

@@ -73,10 +73,11 @@ export class Mailbox implements AsyncDisposable {
     name: string,
     store: ReplicatedStore<MailboxRecord>,
     settings: MailboxSettings,
+    onClosed: (mailbox: Mailbox) => void,
   ): Promise<Mailbox> {
     const { host } = context
     const mailbox = new Mailbox(context, name, store, settings)
-    void mailbox.#follow()
+    void mailbox.#follow().then(() => onClosed(mailbox))
     await runInTurns(host, mailbox.#load(), () => new Promise((resolve) => host.defer(resolve)))
     return mailbox
   }

@@ -702,3 +702,37 @@ describe('a departed publisher', () => {
     expect(lines).toEqual(['effect'])
   })
 })
+
+describe('topic.ready()', () => {
+  it.each(['publishes', 'subscribes'])('does not take silence for an answer, if the handle %s', async (role) => {
+    const net = virtualNetwork()
+    const [a, b] = (await cluster(net, 3)) as Three
+    const release = net.holdMessages(b)
+    const topic = role === 'subscribes' ? subscribe(a).topic : a.topic('t')
+    const error = { code: 'ERR_TIMEOUT', message: expect.stringContaining(b.name) }
+    await expect(net.settle(topic.ready({ timeoutMs: 3000 }))).rejects.toMatchObject(error)
+    release()
+    await net.settle(topic.ready(), 3000)
+  })
+
+  it('waits for a publisher whose hello has been lost', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await cluster(net, 2)) as Three
+    const publisher = a.topic('t', { delivery: 'best-effort' })
+    net.setTimeout(net.drop('udp', [a], [b]), 1500)
+    net.setTimeout(net.drop('tcp', [a], [b]), 1500)
+    await publisher.publish('early')
+    await net.advance(1300)
+    const { topic, lines } = subscribe(b)
+    await net.settle(topic.ready())
+    await net.settle(publisher.publish('late'))
+    await net.advance(3000)
+    expect(lines).toEqual(['late'])
+  })
+
+  it('has a deadline that covers the join', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode({ join: '10.9.9.9:7946' })
+    await expect(net.settle(node.topic('t').ready(), 61_000)).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+  })
+})

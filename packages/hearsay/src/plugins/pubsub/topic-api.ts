@@ -221,6 +221,8 @@ export interface BroadcastStats {
 export interface ReadyOptions {
   /** Also waits until this many other members with broadcasts enabled are alive. Default: 0. */
   readonly minPeers?: number
+  /** Rejects the wait with `ERR_TIMEOUT` after this many milliseconds. Default: 60000. */
+  readonly timeoutMs?: number
   /** Rejects the wait with `ERR_ABORTED` when aborted. */
   readonly signal?: AbortSignal
 }

@@ -1,7 +1,7 @@
 import { badOption } from '../../base/errors.ts'
 import { resolveNumericOptions } from '../../base/numeric-options.ts'
 import type { BoundedStreamOptions } from '../../node/bounded-stream.ts'
-import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
+import { checkDelay, checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
 import { checkName } from '../shared/validation.ts'
 import { MAX_VALIDATION_MS } from './confirmer.ts'
 import {
@@ -85,7 +85,8 @@ export function checkPublishOptions(options: PublishOptions): void {
 
 /** @throws {HearsayError} `ERR_BAD_OPTION` if the options of `topic.ready()` are invalid. */
 export function checkReadyOptions(options: ReadyOptions): void {
-  checkOptionTypes(options, { minPeers: ['number'], signal: ['object'] })
+  checkOptionTypes(options, { minPeers: ['number'], timeoutMs: ['number'], signal: ['object'] })
+  checkDelay('timeoutMs', options.timeoutMs)
   const { minPeers = 0, signal } = options
   if (!(Number.isInteger(minPeers) && minPeers >= 0))
     throw badOption(`minPeers is ${minPeers}, but must be an integer of at least 0`)

@@ -33,6 +33,8 @@ import { type QueueOutput, ValidationQueue } from './validation-queue.ts'
 export const BROADCAST_TOPIC = ''
 /** How long the first test message waits for the members' subscriptions. */
 const DISCOVERY_MS = 1000
+/** The default timeout of `ready()`. */
+const READY_MS = 60_000
 
 /** The maximum number of publishes in one turn of the event loop. */
 const PUBLISHES_PER_TURN = 4096
@@ -214,13 +216,28 @@ export class TopicRegistry implements TopicHost {
     this.#mounted.flush()
   }
 
-  async ready(isSubscribed: boolean, { minPeers = 0, signal }: ReadyOptions): Promise<void> {
+  async ready(isSubscribed: boolean, { minPeers = 0, timeoutMs = READY_MS, signal }: ReadyOptions): Promise<void> {
     const { publisher, subscriber } = this.#layer
-    await this.#until(() => this.#state.isReady && this.#mounted.peers.neighbors.length >= minPeers, signal)
-    if (!isSubscribed && !this.isClosed) this.#context.run(() => publisher.discover())
-    await this.#until(() => (isSubscribed ? subscriber.announcer.isAnnounced : !publisher.isDiscovering), signal)
+    const { peers } = this.#mounted
+    const deadline = this.clock.now() + timeoutMs
+    const hasJoined = (): boolean => this.#state.isReady && peers.neighbors.length >= minPeers
+    await this.#until(hasJoined, signal, timeoutMs)
+    let missing: string | undefined = this.#state.isReady ? `${minPeers} other members` : 'the node to join a cluster'
+    if (hasJoined() && !this.isClosed) {
+      const unanswered = this.#context.run(() =>
+        isSubscribed ? subscriber.announcer.survey() : (publisher.discover(), () => publisher.unanswered),
+      )
+      await this.#until(() => unanswered().length === 0, signal, deadline - this.clock.now())
+      const names = unanswered().map((peer) => peers.nameOf(peer))
+      missing = names.length === 0 ? undefined : `a response from ${names.slice(0, MAX_NAMED).join(', ')}`
+    }
     if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'waiting for the topic was aborted')
     this.#context.assertOpen()
+    if (missing !== undefined)
+      throw new HearsayError(
+        'ERR_TIMEOUT',
+        `the topic is not ready after ${timeoutMs} ms: it is waiting for ${missing}`,
+      )
   }
 
   async sendTestMessage(): Promise<PublishResult> {

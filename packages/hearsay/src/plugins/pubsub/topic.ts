@@ -183,13 +183,13 @@ export class Topic<T = Uint8Array>
 
   /**
    * Resolves once the node is ready and has exchanged subscriptions: the publishers know of this handle if it has
-   * subscribed, and otherwise this node knows the subscribers. Members that do not respond are waited for two seconds.
+   * subscribed, and otherwise this node knows the subscribers. It waits for every live member, including suspects.
    *
    * Only best-effort messages need this. The others are delivered or reported without it.
    *
-   * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_ABORTED` or `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_BAD_OPTION`, `ERR_ABORTED` or `ERR_CLOSED`.
    * @example
-   * await topic.ready({ signal: AbortSignal.timeout(5000) })
+   * await topic.ready({ timeoutMs: 5000 })
    */
   async ready(options: ReadyOptions = {}): Promise<void> {
     checkReadyOptions(options)

@@ -71,7 +71,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
 
   /** The names of the members whose loss keeps this node from being established. */
   get lost(): string[] {
-    return this.watermark.isInDoubt ? [...this.watermark.lost.values()].map(({ name }) => name) : []
+    const { isInDoubt, lost, searching = [] } = this.watermark
+    return isInDoubt ? [...[...lost.values()].map(({ name }) => name), ...searching] : []
   }
 
   /** Whether a member has yet to acknowledge a batch of this node. */

@@ -33,6 +33,8 @@ export class Watermark {
   isEstablished = false
   /** The members that this node has lost before it was established, by instance. They may have known of others. */
   readonly lost: BoundedMap<number, ViewMember & { readonly since: number }> = new BoundedMap(64)
+  /** Set while the plugin asks other members whether a missing member runs it, to the names that they have given. */
+  searching: readonly string[] | undefined
 
   /** @param settledAt - Returns the time before which the view has all of this node's invalidations, if it can tell. */
   constructor(env: InvalidationEnv, node: InvalidationNode, view: View, settledAt: () => number | undefined) {
@@ -44,7 +46,7 @@ export class Watermark {
   }
 
   get isInDoubt(): boolean {
-    return !this.isEstablished && this.lost.size > 0
+    return !this.isEstablished && (this.lost.size > 0 || this.searching !== undefined)
   }
 
   /** The coordinator, or `undefined` if it is this node. */

@@ -41,7 +41,7 @@ export interface GapEvent {
   readonly missed: number | undefined
 }
 
-/** Peers have confirmed something, so `isCongested`, `isDiscovering`, `isAnnounced` or `unconfirmed` may have changed. */
+/** Peers have confirmed something, so `isCongested`, `isDiscovering`, `unanswered` or `unconfirmed` may have changed. */
 export interface ProgressEvent {
   readonly type: 'progress'
 }

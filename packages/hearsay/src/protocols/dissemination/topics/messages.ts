@@ -46,7 +46,7 @@ export interface Dependency {
 export interface Hello {
   readonly tag: typeof TOPIC_TAGS.hello
   readonly publisher: number
-  /** Increases whenever `topics` or `idleMs` changes. */
+  /** Increases whenever `topics` or `idleMs` changes. It is 0 if the sender is not a publisher. */
   readonly version: number
   readonly topics?: TopicFilter
   /** The version of the receiver's subscriptions, or 0 for none. */
@@ -140,7 +140,7 @@ export interface Status {
 export interface Request {
   readonly tag: typeof TOPIC_TAGS.request
   readonly publisher: number
-  /** Omitted to ask for the status of all of the publisher's streams that the receiver retains. */
+  /** Omitted to ask for the status of all of the publisher's streams that the receiver retains, or the publisher for a hello. */
   readonly topic?: string | undefined
   readonly range?: { readonly first: number; readonly last: number } | undefined
   /** The time at which the sender subscribed, on the receiver's clock. */

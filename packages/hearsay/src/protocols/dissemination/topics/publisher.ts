@@ -38,7 +38,12 @@ const DISCOVERY_TICKS = 4
 const HUB = { minSubscribers: 8, minPublishers: 4, withinMs: 20, maxBytes: 4096 }
 /** A forwarder is bypassed for `forMs` if a subscriber behind it requests a batch that is at least `lateMs` old. */
 const BYPASS = { lateMs: 100, forMs: 300_000 }
-/** Beyond this many streams, those that are idle and have no subscribers are reduced to a shared summary. */
+/**
+ * A stream without subscribers is reduced to a shared summary when it has been idle for `IDLE_MS`. Beyond `KEPT_STREAMS`,
+ * that happens when its messages have expired, and beyond `MAX_STREAMS` at once.
+ */
+const IDLE_MS = 86_400_000
+const KEPT_STREAMS = 256
 const MAX_STREAMS = 100_000
 const SUMMARIES = 4096
 
@@ -122,8 +127,12 @@ class Stream {
   /** The subscribers that may have withheld a batch from others, and until when they are not asked to forward. */
   bypassed: Map<PeerId, number> | undefined
   stalls: StallBudget | undefined
+  published = 0
+  /** When it was last sent on. After a subscriber has failed, it is the time until which that member is expected back. */
+  usedAt: number
 
-  constructor({ instance, name }: TopicContext, topic: string, before: StreamSummary | undefined) {
+  constructor({ instance, name, clock }: TopicContext, topic: string, before: StreamSummary | undefined) {
+    this.usedAt = clock()
     this.publisher = instance
     this.name = name
     this.log = new BatchLog(topic, before)
@@ -168,6 +177,16 @@ export class Publisher {
   /** Whether members may have subscriptions that they are about to send for the first time. */
   get isDiscovering(): boolean {
     return this.#discovery !== undefined
+  }
+
+  /** Whether it has streams. */
+  get isActive(): boolean {
+    return this.#streams.size > 0
+  }
+
+  /** The members whose subscriptions this node is waiting for. */
+  get unanswered(): PeerId[] {
+    return [...this.#ungreeted].filter(({ known }) => known === 0).map(({ peer }) => peer)
   }
 
   /** Whether this node has published a message that is not best effort. */
@@ -221,6 +240,7 @@ export class Publisher {
     outbox.isCausal ||= mode === 'causal'
     const sequence = ++outbox.sequence
     counters.delivered++
+    outbox.stream.published++
     if (isFull || outbox.payloads.length === BATCH_MESSAGES) this.#send(outbox)
     if (isSubscribed) {
       const batch = { first: sequence, count: 1, after: [], payloads: joinPayloads([payload], slab) }
@@ -241,8 +261,7 @@ export class Publisher {
 
   /** Returns the number of messages that this node has published on a topic. */
   publishedOn(topic: string): number {
-    const stream = this.#streams.get(topic)
-    return (stream?.reliable?.sequence ?? 0) + (stream?.bestEffort?.sequence ?? 0)
+    return this.#streams.get(topic)?.published ?? 0
   }
 
   /** Returns the number of other members that are known to subscribe to a topic. */
@@ -288,13 +307,17 @@ export class Publisher {
     this.#greet(member)
   }
 
-  onMemberGone(peer: PeerId): void {
+  onMemberGone(peer: PeerId, mayReturn: boolean): void {
     const member = this.#members.get(peer)
     if (member === undefined) return
     const behind = this.#topicsBehind(member)
     for (const topic of behind) (this.#streams.get(topic) as Stream).isStranded = true
     if (this.#isLeaving) this.#abandoned.set(peer, behind)
-    for (const topic of member.cursors.keys()) this.#unsubscribe(member, topic)
+    for (const topic of member.cursors.keys()) {
+      // a summary would give the member false gaps
+      if (mayReturn) (this.#streams.get(topic) ?? this.#open(topic)).usedAt = this.#context.clock() + IDLE_MS
+      this.#unsubscribe(member, topic)
+    }
     this.#members.delete(peer)
     this.#ungreeted.delete(member)
     this.#onProgress()
@@ -344,7 +367,10 @@ export class Publisher {
   }
 
   onRequest(from: PeerId, request: Request): void {
-    if (request.topic === undefined) return
+    if (request.topic === undefined) {
+      const member = this.#members.get(from) ?? { known: 0, isDone: false }
+      return this.#context.router.send(from, this.#hello(member, false), 'datagram')
+    }
     const stream = this.#streams.get(request.topic) ?? this.#fromSummary(request.topic)
     if (request.range !== undefined) this.#bypassForwarders(stream, from, request.range.first)
     respond(this.#context, from, stream, request)
@@ -370,6 +396,14 @@ export class Publisher {
     return this.#ungreeted.size + this.#unacked.size > 0 || this.#discovery !== undefined
   }
 
+  /** Evicts the streams that have been idle for long enough. */
+  evictIdle(): void {
+    const { clock, options } = this.#context
+    const now = clock()
+    this.#evictStreams(KEPT_STREAMS, now - options.retentionMs)
+    this.#evictStreams(0, now - Math.max(IDLE_MS, options.retentionMs))
+  }
+
   #outbox(topic: string, isBestEffort: boolean): Outbox {
     const stream = this.#streams.get(topic) ?? this.#open(topic)
     const known = isBestEffort ? stream.bestEffort : stream.reliable
@@ -386,21 +420,27 @@ export class Publisher {
   }
 
   #open(topic: string): Stream {
-    if (this.#streams.size >= this.#evictAt) this.#evictStreams()
+    if (this.#streams.size >= this.#evictAt) {
+      this.#evictStreams(0.9 * MAX_STREAMS, Number.POSITIVE_INFINITY)
+      this.#evictAt = Math.max(MAX_STREAMS, 1.1 * this.#streams.size)
+    }
+    this.#context.wake()
     const stream = this.#fromSummary(topic)
     this.#streams.set(topic, stream)
     return stream
   }
 
-  /** Returns the stream of a topic that is not in the table, which is empty unless it may have been evicted. */
+  /** Returns the stream of a topic that is not in the table. If it may have been evicted, a subscriber would have opened it. */
   #fromSummary(topic: string): Stream {
-    return new Stream(this.#context, topic, this.#summaries.get(hashTopic(topic) % SUMMARIES))
+    const summary = this.#subscribers.has(topic) ? undefined : this.#summaries.get(hashTopic(topic) % SUMMARIES)
+    return new Stream(this.#context, topic, summary)
   }
 
   /** A topic continues from its summary, so its sequence numbers never repeat and an absent subscriber gets a gap. */
-  #evictStreams(): void {
+  #evictStreams(size: number, usedBefore: number): void {
     for (const [topic, stream] of this.#streams) {
-      if (this.#streams.size <= 0.9 * MAX_STREAMS) break
+      if (this.#streams.size <= size) break
+      if (stream.usedAt >= usedBefore) continue
       const { log, reliable, bestEffort } = stream
       const isUnsent = [reliable, bestEffort].some((outbox) => outbox !== undefined && this.#unsent.has(outbox))
       if (isUnsent || this.#subscribers.has(topic)) continue
@@ -411,7 +451,6 @@ export class Publisher {
       this.#context.retention.clear(log)
       this.#streams.delete(topic)
     }
-    this.#evictAt = Math.max(MAX_STREAMS, 1.1 * this.#streams.size)
   }
 
   /** Adds a topic to the hello, so that its subscribers report a gap if this node crashes. */
@@ -447,6 +486,7 @@ export class Publisher {
     }
     if (signatures !== undefined) data = { ...data, signature: signatures.signStatement(statementOf(signatures, data)) }
     this.#unsent.delete(outbox)
+    stream.usedAt = Math.max(stream.usedAt, now)
     outbox.payloads = []
     outbox.bytes = 0
     outbox.isCausal = false
@@ -576,7 +616,7 @@ export class Publisher {
     this.#greet(member)
   }
 
-  #hello(member: Member, isResponse: boolean): Hello {
+  #hello(member: Pick<Member, 'known' | 'isDone'>, isResponse: boolean): Hello {
     const { instance: publisher, clock } = this.#context
     const idleMs = member.isDone ? Math.floor(clock() - this.#publishedAt) : undefined
     const version = this.#versionFor(member)
@@ -584,7 +624,7 @@ export class Publisher {
     return { tag: TOPIC_TAGS.hello, ...fields, clock: Math.floor(clock()) }
   }
 
-  #versionFor({ isDone }: Member): number {
+  #versionFor({ isDone }: Pick<Member, 'isDone'>): number {
     return this.#version + Number(isDone)
   }
 

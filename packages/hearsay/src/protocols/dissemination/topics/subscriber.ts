@@ -239,6 +239,8 @@ export class Subscriber implements PublisherListener {
   }
 
   onHello(from: PeerId, hello: Hello): void {
+    this.announcer.onAnswer(from)
+    if (hello.version === 0) return
     const publisher = this.publishers.onHello(from, hello)
     if (publisher === undefined) return
     if (hello.idleMs !== undefined) this.#source(publisher).confirmedVersion = hello.known

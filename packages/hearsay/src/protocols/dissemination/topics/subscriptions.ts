@@ -6,8 +6,6 @@ import { type Hello, type Subscriptions, TOPIC_TAGS } from './messages.ts'
 const MAX_CHANGES = 4096
 /** After this many ticks without a response, the path to a publisher is assumed to be broken. */
 const REROUTE_TICKS = 4
-/** After this many ticks, a publisher no longer delays `isAnnounced`. */
-const STALL_TICKS = 8
 
 /** A live publisher's view of this node's subscriptions. */
 interface Recipient {
@@ -24,6 +22,9 @@ export class SubscriptionAnnouncer {
   readonly #context: TopicContext
   readonly #topics: ReadonlyMap<string, unknown>
   readonly #recipients = new Map<PeerId, Recipient>()
+  /** The members that have been asked whether they publish, with the ticks since then, and those that have answered. */
+  readonly #asked = new Map<PeerId, number>()
+  readonly #answered = new Set<PeerId>()
   /** The topics of the latest changes. The last one led to the current version. */
   #changes: string[] = []
   #version = 1
@@ -35,9 +36,24 @@ export class SubscriptionAnnouncer {
     this.#topics = topics
   }
 
-  /** Whether every publisher that responds has the current subscriptions. */
-  get isAnnounced(): boolean {
-    return [...this.#recipients.values()].every(({ known, ticks }) => known === this.#version || ticks > STALL_TICKS)
+  /**
+   * Asks the members that have sent no hello whether they publish. Returns a function that lists the members that may
+   * publish without knowing the subscriptions that this node has now.
+   */
+  survey(): () => PeerId[] {
+    const version = this.#version
+    for (const peer of this.#context.peers.neighbors)
+      if (!this.#answered.has(peer) && !this.#asked.has(peer)) this.#ask(peer, 0)
+    return () => [
+      ...this.#asked.keys(),
+      ...[...this.#recipients].flatMap(([peer, { known }]) => (known < version ? peer : [])),
+    ]
+  }
+
+  /** Call it for each hello, including that of a member that does not publish. */
+  onAnswer(from: PeerId): void {
+    this.#answered.add(from)
+    if (this.#asked.delete(from)) this.#context.env.emit({ type: 'progress' })
   }
 
   /** Records that a topic was added or removed, and returns the new version. */
@@ -55,8 +71,8 @@ export class SubscriptionAnnouncer {
     const isCatchingUp = previous !== undefined && known > previous.known && known < this.#version
     if (!isResponse || (known !== this.#version && !isCatchingUp))
       this.#context.router.send(from, this.#changesFor(recipient), 'datagram')
-    if (known === this.#version) this.#context.env.emit({ type: 'progress' })
-    else this.#context.wake()
+    this.#context.env.emit({ type: 'progress' })
+    if (known !== this.#version) this.#context.wake()
   }
 
   /** Resumes the updates to a publisher that this node had considered failed. It may never have noticed that. */
@@ -67,7 +83,9 @@ export class SubscriptionAnnouncer {
   }
 
   onMemberGone(peer: PeerId): void {
-    if (this.#recipients.delete(peer)) this.#context.env.emit({ type: 'progress' })
+    this.#answered.delete(peer)
+    if ([this.#asked.delete(peer), this.#recipients.delete(peer)].includes(true))
+      this.#context.env.emit({ type: 'progress' })
   }
 
   /** Sends the changes that have not been sent yet. */
@@ -82,17 +100,25 @@ export class SubscriptionAnnouncer {
 
   /** Repeats the changes that have not been confirmed. Returns whether there are any. */
   tick(): boolean {
-    const { router, env } = this.#context
-    let isBusy = false
+    const { router } = this.#context
+    for (const [peer, ticks] of this.#asked) this.#ask(peer, ticks + 1)
+    let isBusy = this.#asked.size > 0
     for (const [peer, recipient] of this.#recipients) {
       if (recipient.known === this.#version) continue
       isBusy = true
-      if (recipient.ticks === STALL_TICKS) env.emit({ type: 'progress' })
       if (!isRetryDue(++recipient.ticks)) continue
       if (recipient.ticks < REROUTE_TICKS) router.send(peer, this.#changesFor(recipient), 'datagram')
       else router.retry(peer, this.#changesFor(recipient))
     }
     return isBusy
+  }
+
+  #ask(peer: PeerId, ticks: number): void {
+    const { router, peers, wake } = this.#context
+    const request = { tag: TOPIC_TAGS.request, publisher: peers.instanceOf(peer) ?? 0 }
+    this.#asked.set(peer, ticks)
+    if (ticks === 0 || isRetryDue(ticks)) router.send(peer, request, ticks < REROUTE_TICKS ? 'datagram' : 'connection')
+    wake()
   }
 
   #changesFor({ publisher, hello, known }: Recipient): Subscriptions {

@@ -11,7 +11,7 @@ import { Retention } from './retention.ts'
 import { Router } from './router.ts'
 import { Subscriber } from './subscriber.ts'
 
-const TIMER = { tick: 0, announce: 1, expire: 2 } as const
+const TIMER = { tick: 0, announce: 1, expire: 2, evict: 3 } as const
 /** Expired batches are freed this many times per retention period. They are never sent. */
 const EXPIRIES_PER_RETENTION = 8
 /** A node that was paused for less than this cannot have missed the gossip about a departure. */
@@ -35,7 +35,7 @@ export class Topics implements Layer<TopicProtocolMessage> {
   readonly subscriber: Subscriber
   readonly #context: TopicContext
   /** Whether each kind of timer is set. */
-  readonly #isSet = [false, false, false]
+  readonly #isSet = [false, false, false, false]
 
   constructor(env: Env<TopicProtocolMessage, TopicEvent>, node: TopicNode, options: RetentionOptions) {
     const counters = { sent: 0, delivered: 0, duplicates: 0, repaired: 0, lost: 0 }
@@ -73,8 +73,10 @@ export class Topics implements Layer<TopicProtocolMessage> {
     const { retention, options, clock } = this.#context
     this.#isSet[kind] = false
     if (kind === TIMER.announce) this.subscriber.announcer.flush()
+    else if (kind === TIMER.evict) this.publisher.evictIdle()
     else if (kind === TIMER.expire) retention.expire(clock())
     else if ([this.publisher.tick(), this.subscriber.tick()].includes(true)) this.#setTimer(TIMER.tick, TICK_MS)
+    if (this.publisher.isActive) this.#setTimer(TIMER.evict, options.retentionMs)
     if (retention.bytes > 0) this.#setTimer(TIMER.expire, options.retentionMs / EXPIRIES_PER_RETENTION)
   }
 
@@ -88,7 +90,7 @@ export class Topics implements Layer<TopicProtocolMessage> {
       this.#context.router.forget(event.member.peer)
       announcer.onMemberGone(event.member.peer)
       publishers.onMemberGone(event.member)
-      this.publisher.onMemberGone(event.member.peer)
+      this.publisher.onMemberGone(event.member.peer, event.member.state !== 'left')
     } else if (event.type === 'lag' && event.ms >= MIN_PAUSE_MS) this.subscriber.onPause(event.ms)
   }
 

@@ -1,0 +1,40 @@
+import type { Cache, CacheApi } from '../../plugins/cache/index.ts'
+
+/** A store's L1 driver. Clearing it also clears its namespaces. */
+export interface LocalCache {
+  get(key: string): unknown
+  namespace(name: string): LocalCache
+  clear(): unknown
+}
+
+let lastId = 0
+
+/**
+ * Gives an L1 driver the staleness bound of the `cache` plugin: before a read, the driver is cleared if the plugin has
+ * dropped a marker that is as old as the driver's contents.
+ *
+ * @returns The cache that holds the marker, for the caller to close.
+ */
+export function guardStaleness(node: CacheApi, local: LocalCache): Cache {
+  const markers = node.cache(`_hearsay_bentocache/${++lastId}`, { ttlMs: Number.POSITIVE_INFINITY })
+  let renewing: Promise<unknown> | undefined
+  const check = (): void => {
+    try {
+      if (renewing !== undefined || markers.get('') !== undefined) return
+    } catch {
+      // the bus or the node has closed, so no invalidation arrives
+    }
+    local.clear()
+    const done = (): void => (renewing = undefined)
+    renewing = markers.wrap('', () => true).then(done, done)
+  }
+  const guard = (driver: LocalCache): LocalCache => {
+    const [get, namespace] = [driver.get.bind(driver), driver.namespace.bind(driver)]
+    driver.get = (key) => (check(), get(key))
+    driver.namespace = (name) => guard(namespace(name))
+    return driver
+  }
+  guard(local)
+  check()
+  return markers
+}
