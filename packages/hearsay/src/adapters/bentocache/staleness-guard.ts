@@ -25,8 +25,8 @@ export function guardStaleness(node: CacheApi, local: LocalCache): Cache {
       // the bus or the node has closed, so no invalidation arrives
     }
     local.clear()
-    const done = (): void => (renewing = undefined)
-    renewing = markers.wrap('', () => true).then(done, done)
+    const onSettled = (): void => (renewing = undefined)
+    renewing = markers.wrap('', () => true).then(onSettled, onSettled)
   }
   const guard = (driver: LocalCache): LocalCache => {
     const [get, namespace] = [driver.get.bind(driver), driver.namespace.bind(driver)]

@@ -489,7 +489,7 @@ describe('a load that reads other entries', () => {
   ])('is invalidated with them, at any depth and across caches (%s)', async (_, invalidate) => {
     const { net, users, source, page } = await nested()
     await net.settle(page(1))
-    await users[0].invalidateTag(Array.from({ length: 3000 }, (_, i) => `other:${i}`))
+    await users[0].invalidateTag(Array.from({ length: 3000 }, (_item, i) => `other:${i}`))
     await net.advance(30_000)
     expect([await net.settle(page(1)), source.renders]).toEqual(['old', 1])
     source.name = 'new'

@@ -95,7 +95,7 @@ export function unpackValue(
   for (const [name, key, tags, ageMs, ttlMs] of JSON.parse(decodeText(bytes.subarray(0, end))) as Header) {
     const cache = find(name)
     if (cache === undefined || dependencies.length === MAX_SHARED_DEPENDENCIES) return undefined
-    const origin = { cache, key, tags, loadedAt: loadedAt - ageMs, expiresAt: loadedAt + Number(ttlMs) }
+    const origin = { cache, key, tags, loadedAt: loadedAt - ageMs, expiresAt: loadedAt + ttlMs }
     if (cache.validAt(origin) === undefined) return undefined
     dependencies.push(origin)
   }

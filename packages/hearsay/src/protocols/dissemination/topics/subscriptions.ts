@@ -114,11 +114,11 @@ export class SubscriptionAnnouncer {
   }
 
   #ask(peer: PeerId, ticks: number): void {
-    const { router, peers, wake } = this.#context
+    const { router, peers } = this.#context
     const request = { tag: TOPIC_TAGS.request, publisher: peers.instanceOf(peer) ?? 0 }
     this.#asked.set(peer, ticks)
     if (ticks === 0 || isRetryDue(ticks)) router.send(peer, request, ticks < REROUTE_TICKS ? 'datagram' : 'connection')
-    wake()
+    this.#context.wake()
   }
 
   #changesFor({ publisher, hello, known }: Recipient): Subscriptions {
