@@ -11,11 +11,13 @@ export interface FullDiskResult {
   readonly errorCode: string
   readonly acknowledged: number
   readonly exitCode: number
+  /** Whether the storage acknowledged its batches in order after it had failed and space was freed. */
+  readonly hasRecovered: boolean
 }
 
 /** The limit is in blocks of 512 bytes, or 1,024 in some shells. */
 const FILE_SIZE_LIMIT = ['-c', 'ulimit -f 600 && exec "$@"', 'sh']
-const SMALL_DISK = ['--mount', '--', 'sh', '-c', 'mount -t tmpfs -o size=300k none "$0" && exec "$@"']
+const SMALL_DISK = ['--mount', '--', 'sh', '-c', 'mount -t tmpfs -o size=600k none "$0" && exec "$@"']
 
 /**
  * Runs the workload with files limited to about 300 KB, then checks the storage. `problem` is undefined if it is
@@ -30,12 +32,15 @@ export async function runFileSizeLimit(
 }
 
 /**
- * Runs the workload on a temporary 300 KB file system. Returns undefined if mounting one fails, which requires root.
+ * Runs the workload on a temporary 600 KB file system, half of which is freed when it is first full. Returns
+ * undefined if mounting one fails, which requires root.
  */
 export async function runSmallDisk(script: string, folder: string): Promise<FullDiskResult | undefined> {
   await mkdir(folder)
   const args = [...SMALL_DISK, folder]
-  return spawnSync('unshare', [...args, 'true']).status === 0 ? runWorkload('unshare', args, script, folder) : undefined
+  return spawnSync('unshare', [...args, 'true']).status === 0
+    ? runWorkload('unshare', args, script, folder, { ballastBytes: 300_000 })
+    : undefined
 }
 
 async function runWorkload(
@@ -43,14 +48,17 @@ async function runWorkload(
   args: readonly string[],
   script: string,
   folder: string,
+  more: Partial<WorkloadPlan> = {},
 ): Promise<FullDiskResult> {
-  const plan: WorkloadPlan = { folder, inFlight: 3, batches: 100_000 }
+  const plan: WorkloadPlan = { folder, inFlight: 3, batches: 100_000, ...more }
   const { code, stdout } = await runProgram(program, [...args, process.execPath, script, JSON.stringify(plan)])
   const output = stdout.trim().split('\n')
   const errorCode = output.filter((line) => line.startsWith('ERR_'))
+  const batches = output.filter((line) => /^\d+$/.test(line)).map(Number)
   return {
     errorCode: errorCode.join(),
-    acknowledged: Number(output.findLast((line) => /^\d+$/.test(line)) ?? 0),
+    acknowledged: batches.at(-1) ?? 0,
     exitCode: code,
+    hasRecovered: /^recovered\n\d+$/m.test(stdout) && batches.every((batch, i) => batch === i + 1),
   }
 }

@@ -1,4 +1,4 @@
-import { writeSync } from 'node:fs'
+import { rmSync, writeFileSync, writeSync } from 'node:fs'
 import { LmdbStorage } from '../../packages/hearsay/src/platform/storage/lmdb-storage.ts'
 import { batchOf, lastBatchIn } from './workload.ts'
 
@@ -8,6 +8,8 @@ export interface WorkloadPlan {
   /** The number of unacknowledged batches at any time. */
   readonly inFlight: number
   readonly batches: number
+  /** The size of a file that is removed at the first failure, after which the workload continues. */
+  readonly ballastBytes?: number
 }
 
 /** Writes a line synchronously, so that it is not lost if the process is killed. */
@@ -16,11 +18,16 @@ function print(text: string): void {
 }
 
 /** Continues after the last stored batch and prints the number of each acknowledged batch. */
-async function runWorkload({ folder, inFlight, batches }: WorkloadPlan): Promise<void> {
+async function runWorkload({ folder, inFlight, batches, ballastBytes }: WorkloadPlan): Promise<void> {
   print('opening')
+  let ballast = ballastBytes === undefined ? undefined : `${folder}/ballast`
+  if (ballast !== undefined) writeFileSync(ballast, new Uint8Array(ballastBytes ?? 0))
   const onFailure = ({ code }: { readonly code: string }): void => {
     print(code)
-    void storage.close()
+    if (ballast === undefined) return void storage.close()
+    rmSync(ballast)
+    ballast = undefined
+    void storage.retry().then(() => print('recovered'))
   }
   const storage = await LmdbStorage.open(folder, { onFailure })
   let next = lastBatchIn(storage) + 1

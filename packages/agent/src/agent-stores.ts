@@ -56,7 +56,9 @@ export class AgentStores {
   readonly #opened = new Map<string, Slot>()
   readonly #removing = new Map<string, Promise<void>>()
 
-  /** @param dataDir - The directory for persistent stores, or undefined to keep them in memory. */
+  /** @param dataDir - The directory for persistent stores, or undefined to keep them in memory. */ readonly #synced =
+    new WeakSet<ReplicatedStore>()
+
   constructor(node: HearsayNode, dataDir: string | undefined, stores: Readonly<Record<string, AgentStoreOptions>>) {
     this.#node = node
     this.#dataDir = dataDir
@@ -124,6 +126,15 @@ export class AgentStores {
       if (slot.isProvisional && this.#isEmpty(store) && !hasPeers()) throw this.#notFound(store.name, isSynced)
       return action(store)
     })
+  }
+
+  /**
+   * Waits for a store's first sync, before which it cannot tell that a key is absent or that a list is complete.
+   * @throws {HearsayError} As `store.ready()`.
+   */
+  async synced(store: ReplicatedStore, timeoutMs = 1000): Promise<void> {
+    if (!this.#synced.has(store)) await store.ready({ timeoutMs })
+    this.#synced.add(store)
   }
 
   async #use<R>(
@@ -211,7 +222,11 @@ export class AgentStores {
   #open(name: string): Slot {
     const opening = this.#openStore(name).then(({ store, isProvisional }) => {
       slot.isProvisional = isProvisional
-      return { store, synced: waitForFirstSync(store) }
+      const synced = this.synced(store, FIRST_SYNC_TIMEOUT_MS).then(
+        () => true,
+        () => false,
+      )
+      return { store, synced }
     })
     const slot: Slot = { opening, isProvisional: true, users: 0 }
     this.#opened.set(name, slot)
@@ -240,13 +255,6 @@ export class AgentStores {
     }
     return { store, isProvisional }
   }
-}
-
-function waitForFirstSync(store: ReplicatedStore): Promise<boolean> {
-  return store.ready({ signal: AbortSignal.timeout(FIRST_SYNC_TIMEOUT_MS) }).then(
-    () => true,
-    () => false, // serve the local data
-  )
 }
 
 /** Creates the data directory if it is missing. Its parent must exist. @throws {HearsayError} */

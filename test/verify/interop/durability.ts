@@ -69,8 +69,9 @@ async function checkFullDisk(report: Report, script: string, folder: string): Pr
   )
   const small = await runSmallDisk(script, join(folder, 'small'))
   if (small === undefined) return report.note('skipped the full-disk test: mounting a small file system requires root')
-  const isReported = small.errorCode === 'ERR_DISK_FULL' && small.exitCode === 0
+  const isReported = small.errorCode === 'ERR_DISK_FULL,ERR_DISK_FULL' && small.exitCode === 0
   report.expect(isReported, `the disk was full: error "${small.errorCode}", exit code ${small.exitCode}`)
+  report.expect(small.hasRecovered, 'the storage did not continue after space was freed')
 }
 
 async function checkPowerLoss(size: CheckSize, report: Report, { folder, script, signal }: Setup): Promise<void> {

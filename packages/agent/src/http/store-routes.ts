@@ -27,9 +27,6 @@ import {
 } from './store-responses.ts'
 import { validate } from './validate.ts'
 
-/** A replica that has not synced yet cannot tell that a key is absent, or that a list is complete. */
-const SYNC_WAIT = { timeoutMs: 1000 }
-
 /** Adds the routes for reading, writing, watching and comparing replicated stores. */
 export function addStoreRoutes(http: FastifyInstance, node: HearsayNode, stores: AgentStores): void {
   http.get(
@@ -44,7 +41,7 @@ export function addStoreRoutes(http: FastifyInstance, node: HearsayNode, stores:
   http.get('/v1/hearsay/store/entries', (request, reply) => {
     const { store, prefix } = validate(entriesQuery, request.query)
     return stores.useExistingOrDefault(store, async (open) => {
-      await open.ready(SYNC_WAIT)
+      await stores.synced(open)
       return sendLines(toEntryLines(open.entries(prefix)), reply)
     })
   })
@@ -69,7 +66,7 @@ function rethrowCompareError(error: unknown): never {
 function addKeyRoutes(http: FastifyInstance, stores: AgentStores): void {
   http.get('/v1/hearsay/store', (request): Promise<EntryResponse> => {
     const { store, key } = validate(keyQuery, request.query)
-    return stores.useExistingOrDefault(store, (open) => read(open, key))
+    return stores.useExistingOrDefault(store, (open) => read(stores, open, key))
   })
   http.put('/v1/hearsay/store', { bodyLimit: VALUE_BODY_BYTES }, (request): Promise<WriteResponse> => {
     const { store, key, ttlMs, replicas, timeoutMs, ...payload } = validate(setBody, request.body)
@@ -82,8 +79,8 @@ function addKeyRoutes(http: FastifyInstance, stores: AgentStores): void {
   })
 }
 
-async function read(store: ReplicatedStore, key: string): Promise<EntryResponse> {
-  if (store.get(key) === undefined) await store.ready(SYNC_WAIT)
+async function read(stores: AgentStores, store: ReplicatedStore, key: string): Promise<EntryResponse> {
+  if (store.get(key) === undefined) await stores.synced(store)
   const entry = store.get(key)
   if (entry !== undefined) return { schema: SCHEMA, ...toEntryLine(key, entry) }
   throw new RequestError(404, 'ERR_NO_SUCH_KEY', `key "${key}" not found in store "${store.name}"`)

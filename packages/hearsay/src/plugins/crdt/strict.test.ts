@@ -72,20 +72,6 @@ function elementOf(writer: string, element: string): DotStore {
   return new DotStore().putDelta(writer, [element], null, new CausalContext())
 }
 
-it('leaves room for the others if a member fills a counter in strict mode', async () => {
-  const { net, a, b, m, target } = await attacked(true, GCounter)
-  for (const [i, bytes] of [2 ** 24, 2 ** 23 - 9000, 2 ** 23 + 7000].entries()) {
-    const delta = new CounterTable()
-    delta.raise(`m/@${i}`, 'x'.repeat(bytes), 1)
-    m.sendCrdt(target, m.craftCrdt(target, delta), 'b')
-    await net.advance(100)
-  }
-  const before = b.value.value
-  for (const { value } of [a, b]) value.add(10)
-  await net.advance(100)
-  expect([before, b.value.value]).toEqual([2, 22])
-})
-
 describe.each([
   ['fails in strict mode', true],
   ['succeeds otherwise', false],

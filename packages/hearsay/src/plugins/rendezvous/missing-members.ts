@@ -4,6 +4,10 @@ import type { MissingMember, MissingMembers } from '../../protocols/sampling/ren
 
 /** The least time between two checks of one member. */
 const CHECK_INTERVAL_MS = 1000
+/** How long the members of a small cluster take to register with one that has joined. */
+const REGISTRATION_MS = 500
+/** The number of trackers. If that many members go missing together, the rendezvous layer notices that itself. */
+const MAX_PREDECESSORS = 3
 
 /** Tracks the members that are suspected or have failed, until there is evidence that they are gone. */
 export function trackMissingMembers({
@@ -22,8 +26,24 @@ export function trackMissingMembers({
     for (const { name, peer } of missing.values())
       if (name === member.node || peer === member.peer) missing.delete(name)
   })
+  /** The members of the small cluster that this node has last joined, and whether each has been heard from since. */
+  let predecessors = new Map<string, boolean>()
+  let joinedAt = 0
+  swim.on('joined', () => {
+    const others = swim.layer.liveCount > MAX_PREDECESSORS + 1 ? [] : [...swim.layer.members()]
+    const live = others.filter(({ node, state }) => node !== swim.layer.node && state === 'alive')
+    predecessors = new Map(live.map(({ node }) => [node, predecessors.get(node) ?? false]))
+    joinedAt = host.now()
+  })
+  swim.on('probed', ({ member }) => {
+    if (predecessors.has(member.node) && host.now() >= joinedAt + REGISTRATION_MS) predecessors.set(member.node, true)
+  })
   return {
     list: () => [...missing.values()],
+    unheard: () =>
+      [...predecessors.keys()].some((name) => swim.layer.find(name)?.state === 'alive')
+        ? []
+        : [...missing.values()].filter(({ name }) => predecessors.get(name) === false),
     check(name) {
       const member = missing.get(name)
       if (member === undefined || host.now() < member.checkedAt + CHECK_INTERVAL_MS) return

@@ -1,16 +1,18 @@
 import { describe, expect, it } from 'vitest'
 import { GCounter, type HearsayNode } from '../../index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
-import { mailbox } from '../index.ts'
+import { catalog, clock, mailbox, ring } from '../index.ts'
 
 interface Handle {
-  ready(options?: { readonly timeoutMs?: number }): Promise<void>
+  ready(options?: { readonly timeoutMs?: number; readonly signal?: AbortSignal }): Promise<void>
   write(): unknown
   count(): number
 }
 
 function start(net: VirtualNetwork, name: string, join: string[] = []) {
-  return net.createNode({ name, join, plugins: [mailbox()] }).then((node) => node.on('warning', () => {}))
+  return net
+    .createNode({ name, join, plugins: [mailbox(), ring(), catalog(), clock({ minMembers: 1 })] })
+    .then((node) => node.on('warning', () => {}))
 }
 
 type Node = Awaited<ReturnType<typeof start>>
@@ -77,6 +79,19 @@ describe.each(Object.entries(REPLICATED))('ready() of a %s', (feature, open) => 
     },
   )
 
+  it.each([1, 2])('waits if all %i members pause at the moment when this node joins them', async (size) => {
+    const { net, nodes } = await withHolder(size)
+    const newcomer = await start(net, 'new', ['n0'])
+    newcomer.once('join', () => {
+      for (const node of nodes) net.pause(node)
+    })
+    const handle = await open(newcomer, 'x')
+    await expect(net.settle(handle.ready({ timeoutMs: 30_000 }))).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+    for (const node of nodes) net.resume(node)
+    await net.settle(handle.ready())
+    expect(handle.count()).toBe(1)
+  })
+
   it.each([0, 30_000])(
     'waits on a node that starts %i ms into a partition, away from all trackers',
     async (delayMs) => {
@@ -119,6 +134,14 @@ describe.each(Object.entries(REPLICATED))('ready() of a %s', (feature, open) => 
     expect(handle.count()).toBe(0)
   })
 
+  it('does not wait for its only seed, if that had time to register and never had it', async () => {
+    const { net, nodes } = await startCluster(2)
+    await net.advance(3000)
+    net.cutPower(nodes[0] as Node)
+    const handle = await open(nodes[1] as Node, 'brand-new')
+    await expect(net.settle(handle.ready({ timeoutMs: 30_000 }))).resolves.toBeUndefined()
+  })
+
   it('does not wait for a failed member that never had it', async () => {
     const { net, nodes, holder } = await withHolder(4)
     net.cutPower(holder)
@@ -136,5 +159,55 @@ describe.each(Object.entries(REPLICATED))('ready() of a %s', (feature, open) => 
     const third = await open(await start(net, 'new', ['n0']), 'x')
     await net.settle(Promise.all([second, third].map((handle) => handle.ready({ timeoutMs: 1000 }))))
     expect(third.count()).toBe(1)
+  })
+})
+
+const FEATURES: Record<string, (node: Node, name: string) => Promise<Pick<Handle, 'ready'>>> = {
+  ...REPLICATED,
+  topic: async (node, name) => node.topic(name),
+  ring: async (node, name) => node.ring(name),
+  catalog: async (node) => node.catalog,
+  clock: async (node) => node.clock,
+}
+
+describe.each(Object.entries(FEATURES))('ready() of every feature: %s', (_, open) => {
+  it('resolves on the first node, during a deploy and after a crash', async () => {
+    const net = virtualNetwork({ seed: 1 })
+    const startReady = async (name: string, join: string[]): Promise<Node> => {
+      const node = await start(net, name, join)
+      await net.settle((await open(node, 'x')).ready({ timeoutMs: 10_000 }))
+      return node
+    }
+    const [first, second] = [await startReady('a', []), await startReady('b', ['a']), await startReady('c', ['a'])]
+    const leaving = first.leave()
+    await startReady('d', ['b'])
+    await net.settle(leaving)
+    net.crash(second)
+    expect((await startReady('e', ['c'])).findings()).toEqual([])
+  })
+
+  it.each(['is unreachable', 'is still joining'])('times out while its seed %s, and then resolves', async (fault) => {
+    const { net, nodes } = await startCluster(2)
+    for (const node of nodes) net.pause(node)
+    if (fault === 'is still joining') await start(net, 'seed', ['n0'])
+    const handle = await open(await start(net, 'new', [fault === 'is still joining' ? 'seed' : 'n0']), 'x')
+    await expect(net.settle(handle.ready({ timeoutMs: 30_000 }))).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+    await expect(net.settle(handle.ready(), 120_000)).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+    for (const node of nodes) net.resume(node)
+    await expect(net.settle(handle.ready({ timeoutMs: 50_000 }))).resolves.toBeUndefined()
+  })
+
+  it('rejects when its signal aborts or its node closes', async () => {
+    const { net, nodes } = await startCluster(1)
+    net.pause(nodes[0] as Node)
+    const node = await start(net, 'new', ['n0'])
+    const handle = await open(node, 'x')
+    const abort = new AbortController()
+    const outcomes = Promise.allSettled([handle.ready({ signal: abort.signal }), handle.ready()])
+    abort.abort()
+    await net.settle(node.close())
+    expect(await net.settle(outcomes)).toMatchObject(
+      ['ERR_ABORTED', 'ERR_CLOSED'].map((code) => ({ reason: { code } })),
+    )
   })
 })

@@ -230,6 +230,7 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
     const missing = [
       ...all.filter(({ peer, since }) => this.#lists.peersFor(interest, since).includes(peer)),
       ...lostTrackers(interest, this.#options.trackers, all, liveBefore),
+      ...(this.#missing?.unheard() ?? []),
     ].map(({ name }) => name)
     for (const name of missing.slice(0, MAX_NAMES)) this.#missing?.check(name)
     const live = this.#lists.peersFor(interest, this.#env.now()).flatMap((peer) => this.#peers.nameOf(peer) ?? [])

@@ -13,6 +13,8 @@ export interface MissingMember {
 export interface MissingMembers {
   /** Returns them in the order in which they went missing. */
   list(): readonly MissingMember[]
+  /** Returns the missing members that this node joined and never heard from, if none of those that it joined is left. */
+  unheard(): readonly MissingMember[]
   /** Checks whether a member's address refuses connections, in which case it is no longer listed. */
   check(name: string): void
 }
