@@ -178,6 +178,16 @@ describe('the stores of an agent', () => {
     expect((await call(a, 'store?key=key&replicas=3&timeoutMs=20', { method: 'DELETE' })).status).toBe(504)
   }, 60_000)
 
+  it('do not report a key as absent before they have synced', async () => {
+    const a = await start('a', { stores: { s: {} }, join: '127.0.0.1:1' })
+    expect((await run(a, 'store', 'set', 'own', 'value')).code).toBe(0)
+    const paths = ['store?key=own', 'store?key=other', 'store/entries?prefix=other']
+    const statuses = (): Promise<number[]> => Promise.all(paths.map(async (path) => (await call(a, path)).status))
+    expect(await statuses()).toEqual([200, 504, 504])
+    await a.node.join((await start('b', {})).node.address)
+    await expect.poll(statuses, { timeout: 30_000 }).toEqual([200, 404, 200])
+  }, 60_000)
+
   it('are reopened from the data directory, whatever their names', async () => {
     const options = { dataDir: join(folder, 'reopened') }
     const names = ['Not/A Folder', 'plain']

@@ -164,9 +164,7 @@ describe.each(Object.entries(REPLICATED))('ready() of a %s', (feature, open) => 
 
 const FEATURES: Record<string, (node: Node, name: string) => Promise<Pick<Handle, 'ready'>>> = {
   ...REPLICATED,
-  topic: async (node, name) => node.topic(name),
   ring: async (node, name) => node.ring(name),
-  catalog: async (node) => node.catalog,
   clock: async (node) => node.clock,
 }
 

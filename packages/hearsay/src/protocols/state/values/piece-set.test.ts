@@ -8,7 +8,7 @@ const MIB = 1024 * 1024
 /** A state that ignores its bytes, and includes no other. */
 class Opaque {
   static read(from: ByteReader): Opaque {
-    from.raw('padding', from.remaining)
+    while (!from.isAtEnd) from.raw('padding', MIB)
     return new Opaque()
   }
 
