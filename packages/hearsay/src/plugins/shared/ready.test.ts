@@ -165,6 +165,7 @@ describe.each(Object.entries(REPLICATED))('ready() of a %s', (feature, open) => 
 const FEATURES: Record<string, (node: Node, name: string) => Promise<Pick<Handle, 'ready'>>> = {
   ...REPLICATED,
   ring: async (node, name) => node.ring(name),
+  catalog: async (node) => node.catalog,
   clock: async (node) => node.clock,
 }
 
