@@ -20,6 +20,7 @@ const DEBIAN_PEERS = [
   'dnsmasq-base',
   'nginx',
   'bind9-dnsutils',
+  'spin',
 ] as const
 
 /** The programs that Debian does not package, with the versions that the tests were written against. */
