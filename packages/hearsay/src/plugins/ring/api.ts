@@ -101,7 +101,7 @@ export interface Ring<Request = unknown, Response = unknown> extends EventEmitte
   readonly name: string
   /**
    * Resolves when this node has heard from every live member, and the keys that it owns have been handed to it. With
-   * `requireQuorum`, it also waits for a majority, and for every member that may still hold a lease.
+   * `requireQuorum`, it also waits for a majority, and an owner waits for every member that may still hold a lease.
    *
    * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
    */

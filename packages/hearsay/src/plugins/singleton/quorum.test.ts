@@ -54,6 +54,16 @@ describe('singleton with requireQuorum', () => {
     expect(await net.until(hasMoved, 60_000, 10)).toBeLessThanOrEqual(3000)
   })
 
+  it('is not running in the tick in which a pause beyond its lease ends', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode({ partition: { expected: 1 }, plugins: [singleton()] })
+    const job = node.singleton('billing', () => {}, { requireQuorum: true })
+    await net.until(() => job.isRunning, 60_000, 100)
+    net.block(node, 3000)
+    expect(job.isRunning).toBe(false)
+    await net.until(() => job.isRunning, 3500, 100)
+  })
+
   it.each(['close', 'leave'] as const)('lets the task stop after node.%s()', async (method) => {
     const { net, owner, overlaps, hasMoved } = await startThree(1)
     void owner[method]()

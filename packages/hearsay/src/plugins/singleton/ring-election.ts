@@ -3,6 +3,7 @@ import type { Election } from './election.ts'
 
 /** Elects the owner of the only key of a ring. The owner moves that key to itself, so new members do not take it. */
 export function ringElection(ring: Ring, key: string, self: string): Election {
+  let listener = (): void => {}
   return {
     get isCandidate() {
       return ring.owns(key)
@@ -10,7 +11,7 @@ export function ringElection(ring: Ring, key: string, self: string): Election {
     get isOwner() {
       return ring.owns(key)
     },
-    onChange: (listener) => ring.on('change', listener).on('ready', listener),
+    onChange: (added) => ring.on('change', (listener = added)).on('ready', listener),
     reassert() {
       // A long pause drops the claim.
       if (ring.members().every(({ movedShards }) => movedShards === 0)) ring.move(key, self).catch(() => {})
@@ -18,7 +19,9 @@ export function ringElection(ring: Ring, key: string, self: string): Election {
     async claim() {
       await ring.move(key, self)
       await ring.ready() // all members now know that the key stays on this node
-      return ring.acquire(key)
+      const hold = await ring.acquire(key)
+      hold?.signal.addEventListener('abort', listener) // the `change` event follows a turn later
+      return hold
     },
     owner: () => (ring.members().length === 0 ? undefined : ring.owner(key)),
     close: async (options) => (await ring.close(options)).unconfirmed.length === 0,

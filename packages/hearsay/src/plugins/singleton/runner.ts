@@ -49,6 +49,7 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
   }
 
   get isRunning(): boolean {
+    this.#context.host.reportLag()
     return this.#running !== undefined
   }
 

@@ -30,12 +30,14 @@ export class StateRules {
   readonly #notifier: SuspectNotifier
   readonly #onSuspicion: (row: Row) => void
   readonly #onWitness: (row: Row) => void
+  readonly #onClaim: (row: Row) => void
   /** The latest other address that has claimed each name. */
   #claimants: BoundedMap<string, { readonly peer: PeerId; readonly notifiedAt: number }> | undefined
 
   /**
    * @param onSuspicion - Called when a suspicion starts or another member confirms it.
    * @param onWitness - Called when another member reports a refused connection to the suspect.
+   * @param onClaim - Called when another address claims the name of a live member.
    */
   constructor(
     context: SwimContext,
@@ -43,12 +45,14 @@ export class StateRules {
     notifier: SuspectNotifier,
     onSuspicion: (row: Row) => void,
     onWitness: (row: Row) => void = () => {},
+    onClaim: (row: Row) => void = () => {},
   ) {
     this.#context = context
     this.#gossip = gossip
     this.#notifier = notifier
     this.#onSuspicion = onSuspicion
     this.#onWitness = onWitness
+    this.#onClaim = onClaim
   }
 
   /** Broadcasts this node as alive, at startup and when its metadata changes. */
@@ -222,7 +226,9 @@ export class StateRules {
     const released = peer ?? evicted?.peer
     emit(this.#context, { type: 'address-retained', peer: claim.peer })
     if (released !== undefined) emit(this.#context, { type: 'address-released', peer: released })
-    if (mustNotify) this.#notifier.notify(row, claim)
+    if (!mustNotify) return
+    this.#notifier.notify(row, claim)
+    this.#onClaim(row)
   }
 
   /** Returns whether another address may take the name: its holder has left or has been dead long enough. */

@@ -113,6 +113,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
       this.#notifier,
       (row) => this.#prober.onSuspicion(row),
       (row) => this.#evidence.onWitness(row),
+      (row) => this.#suspectIfExited(row, true),
     )
     this.#exchange = new PushPullExchange(this.#context, this.#rules)
     this.#prober = new Prober(
@@ -275,13 +276,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
 
   /** Suspects a live member at once if its address refuses a connection, as its next probe would. */
   suspectIfExited(peer: PeerId): void {
-    const { table, selfRow, node: from, options } = this.#context
-    const row = table.findPeer(peer)
-    if (row === NO_ROW || row === selfRow || !table.isLive(row) || !options.refusalEvidence) return
-    const { node, incarnation } = table.view(row)
-    this.checkExit({ node, peer }, () =>
-      this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from, refused: true }),
-    )
+    this.#suspectIfExited(this.#context.table.findPeer(peer), false)
   }
 
   reportActive(peer: PeerId): void {
@@ -396,6 +391,18 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#exchange.onUndeliverable(runtimeEvent)
     this.#prober.onUndeliverable(runtimeEvent)
     this.#evidence.onUndeliverable(runtimeEvent)
+  }
+
+  /** @param hasSuccessor - A claim to the name stands in for the second witness, which may never come after a leave. */
+  #suspectIfExited(row: Row, hasSuccessor: boolean): void {
+    const { table, selfRow, node: from, options } = this.#context
+    if (row === NO_ROW || row === selfRow || !table.isLive(row) || !options.refusalEvidence) return
+    const { node, peer, incarnation } = table.view(row)
+    this.checkExit({ node, peer }, () => {
+      if (table.find(node) !== row || table.peer(row) !== peer || table.incarnation(row) !== incarnation) return
+      this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from, refused: true })
+      if (hasSuccessor) this.#rules.confirmExit(row)
+    })
   }
 
   #createAdmission(): Admission {
