@@ -53,16 +53,18 @@ export function replicaOptions(
 function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
   return {
     name: 'port-search',
-    setup({ node, host, hook }) {
+    setup(context) {
+      const { node, host } = context
       let isReady = false
+      const isOver = (): boolean => isReady || node.isClosed
       const search = async (): Promise<void> => {
-        for (let offset = 1; offset < portCount && !isReady && !node.isClosed; offset++) {
+        for (let offset = 1; offset < portCount && !isOver(); offset++) {
           const addresses = seeds.map((seed) => formatHostPort(seed.host, seed.port + offset))
           await node.join(addresses, { timeoutMs: SEARCH.timeoutMs })
         }
-        if (!isReady && !node.isClosed) host.schedule(SEARCH.pauseMs, () => void search())
+        if (!isOver()) host.schedule(SEARCH.pauseMs, () => void search())
       }
-      hook('start', () => {
+      context.hook('start', () => {
         void node.ready.then(() => (isReady = true))
         void node.seedsTried.then(() => host.defer(() => void search()))
       })

@@ -130,10 +130,13 @@ describe('discovery', () => {
 
   test('a follower that has missed more deletions than a gateway remembers gets a full copy', async () => {
     const { net, asker, far } = await start()
-    const { catalog } = far.gateways[0].lan
+    const { lan } = far.gateways[0]
     const services = Array.from({ length: 4200 }, (_, i) => ({ name: 'many', id: `many-${i}`, replicate: true }))
     const list = (count: number): void =>
-      catalog.registerNode({ name: 'rack', address: '10.0.0.1', services: services.slice(-count) }, { gossip: false })
+      lan.catalog.registerNode(
+        { name: 'rack', address: '10.0.0.1', services: services.slice(-count) },
+        { gossip: false },
+      )
     list(4200)
     const seen = collect(asker.watch('many', { datacenter: 'far' }))
     await net.until(() => seen.at(-1)?.instances.length === 4200)

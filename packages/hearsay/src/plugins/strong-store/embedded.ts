@@ -78,7 +78,10 @@ function serve(context: Context, requests: RpcApi, path: string | undefined, max
   const onFailure = (error: Error): void => {
     const message = `the embedded store cannot write to its disk, and refuses calls until it can: ${error.message}`
     const resume = engine?.suspend(message)
-    disk.report('the embedded store', path ?? '', error, async () => storage?.retry?.().then(resume))
+    disk.report('the embedded store', path ?? '', error, async () => {
+      await storage?.retry?.()
+      resume?.()
+    })
     context.warn({ code: 'ERR_FILE', message, peer: 'embedded store', cause: error })
   }
   context.hook('start', async () => {
