@@ -736,3 +736,22 @@ describe('topic.ready()', () => {
     await expect(net.settle(node.topic('t').ready(), 61_000)).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
   })
 })
+
+describe('a publisher that was replaced before a subscriber started', () => {
+  it('causes no gap in strict mode when its successor returns from a partition', async () => {
+    const net = virtualNetwork({ strict: true })
+    const [a, b] = (await cluster(net, 2)) as Three
+    await publish(net, a, 'old')
+    await net.settle(a.leave())
+    const successor = await net.createNode({ name: a.name, join: b.name })
+    await net.advance(10_000)
+    const c = await net.createNode({ name: 'c', join: b.name })
+    const { gaps } = subscribe(c)
+    await net.advance(5000)
+    const heal = net.partition([successor], [b, c])
+    await net.advance(20_000)
+    heal()
+    await net.advance(30_000)
+    expect([c.member(a.name)?.status, gaps]).toEqual(['alive', []])
+  })
+})

@@ -3,7 +3,7 @@ import type { MessageId } from '../../protocols/dissemination/index.ts'
 import { badOption } from '../../base/errors.ts'
 
 /** Caches the hexadecimal origin, which is the slowest part of formatting an id. */
-const prefixes = new BoundedMap<number, string>(10_000)
+const prefixes = new BoundedMap<number, string>(1024)
 
 /** Returns the start of a stream's message ids, which have the form `<origin in hex>-<sequence>`. */
 export function messageIdPrefix(origin: number): string {

@@ -75,7 +75,7 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
         onLost(peer, membership.isExcluded(peer) ? 'a quarantine separates the member from this node' : MEMBER_GONE),
       )
 
-      context.hook('leave', () => server.leave()) // before the drain, so that running handlers can still write
+      context.hook('leave', ({ signal }) => server.leave(signal)) // before the drain, so that running handlers can still write
       const state: DrainState = new DrainState(context, async ({ report }) => {
         await state.until(() => responses.flush() && server.running === 0)
         for (const name of new Set([...server.runningMethods, ...responses.unconfirmed])) {

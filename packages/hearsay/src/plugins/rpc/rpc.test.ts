@@ -233,3 +233,16 @@ describe('rpc', () => {
     expect(a.stats().rpc.pending).toBe(0)
   })
 })
+
+describe('a leave with a handler that never finishes', () => {
+  it('reports the method, and no failure of the plugin', async () => {
+    const [net, a, b] = await pair()
+    const warnings: string[] = []
+    b.on('warning', ({ code }) => warnings.push(code))
+    const signals = hang(b)
+    a.request('b', 'hang').catch(() => {})
+    await net.until(() => signals.length > 0)
+    const { unconfirmed } = await net.settle(b.leave())
+    expect([unconfirmed, warnings]).toMatchObject([[{ kind: 'request', name: 'hang' }], ['ERR_UNCONFIRMED']])
+  })
+})

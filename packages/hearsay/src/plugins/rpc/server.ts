@@ -128,10 +128,11 @@ export class RpcServer {
     for (const id of [...(this.#callers.get(peer)?.requests.keys() ?? [])]) this.#remove(peer, id)?.abort(reason)
   }
 
-  /** Refuses new requests, and resolves when no handler is running. */
-  leave(): Promise<void> | undefined {
+  /** Refuses new requests, and resolves when no handler is running or the signal is aborted. */
+  leave(signal: AbortSignal): Promise<void> | undefined {
     this.#isLeaving = true
-    return this.#callers.size === 0 ? undefined : new Promise((resolve) => (this.#onIdle = resolve))
+    signal.addEventListener('abort', () => this.#onIdle?.())
+    return this.#callers.size === 0 || signal.aborted ? undefined : new Promise((resolve) => (this.#onIdle = resolve))
   }
 
   close(): void {

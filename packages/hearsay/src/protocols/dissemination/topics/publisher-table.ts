@@ -46,6 +46,8 @@ export interface RemotePublisher {
   isFinal: boolean
   /** In strict mode: whether another member has said that it will not return. */
   isRumoredFinal?: boolean
+  /** Whether another instance already had its name when this node heard of it, so that a later join says nothing new. */
+  wasReplaced?: boolean
 }
 
 /** The changes that a {@link PublisherTable} reports. */
@@ -99,6 +101,7 @@ export class PublisherTable {
     publisher.name = name
     const peer = this.#context.peers.peerOf(name)
     if (peer !== undefined && this.#context.peers.instanceOf(peer) === instance) this.#markLive(publisher, peer)
+    else publisher.wasReplaced = peer !== undefined
     return publisher
   }
 
@@ -130,7 +133,8 @@ export class PublisherTable {
     if (returned !== undefined) this.#markLive(returned, peer)
     const replaced: (readonly [RemotePublisher, PeerId | undefined])[] = []
     this.#departed.forEach((last, publisher) => {
-      if (!publisher.isFinal && (publisher.name === node || last.peer === peer)) replaced.push([publisher, last.peer])
+      const hasName = publisher.name === node && publisher.wasReplaced !== true
+      if (!publisher.isFinal && (hasName || last.peer === peer)) replaced.push([publisher, last.peer])
     })
     for (const [publisher, lastPeer] of replaced) this.#witness(publisher, lastPeer, true)
     this.#pull(peer)
@@ -249,7 +253,7 @@ export class PublisherTable {
     publisher.peer = peer
     publisher.name = this.#context.peers.nameOf(peer) // another member may have given it a false one
     publisher.isFinal = publisher.isExact
-    publisher.isRumoredFinal = false
+    publisher.isRumoredFinal = publisher.wasReplaced = false
     this.#listener.onReturned(publisher)
   }
 

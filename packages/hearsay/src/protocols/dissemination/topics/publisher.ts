@@ -149,7 +149,8 @@ export class Publisher {
   readonly #members = new Map<PeerId, Member>()
   readonly #subscribers = new Map<string, Set<Cursor>>()
   readonly #streams = new Map<string, Stream>()
-  readonly #summaries = new Map<number, StreamSummary>()
+  /** The head and the time of each bucket of evicted streams. Allocated at the first eviction. */
+  #summaries: { readonly heads: Float64Array; readonly times: Float64Array } | undefined
   readonly #unsent = new Set<Outbox>()
   /** The streams that some subscriber may not have acknowledged. */
   readonly #unacked = new Set<Stream>()
@@ -432,8 +433,13 @@ export class Publisher {
 
   /** Returns the stream of a topic that is not in the table. If it may have been evicted, a subscriber would have opened it. */
   #fromSummary(topic: string): Stream {
-    const summary = this.#subscribers.has(topic) ? undefined : this.#summaries.get(hashTopic(topic) % SUMMARIES)
-    return new Stream(this.#context, topic, summary)
+    return new Stream(this.#context, topic, this.#subscribers.has(topic) ? undefined : this.#summaryOf(topic))
+  }
+
+  #summaryOf(topic: string): StreamSummary | undefined {
+    const index = hashTopic(topic) % SUMMARIES
+    const head = this.#summaries?.heads[index] ?? 0
+    return head === 0 ? undefined : { head, at: this.#summaries?.times[index] as number }
   }
 
   /** A topic continues from its summary, so its sequence numbers never repeat and an absent subscriber gets a gap. */
@@ -445,8 +451,10 @@ export class Publisher {
       const isUnsent = [reliable, bestEffort].some((outbox) => outbox !== undefined && this.#unsent.has(outbox))
       if (isUnsent || this.#subscribers.has(topic)) continue
       const index = hashTopic(topic) % SUMMARIES
-      const { head, at } = this.#summaries.get(index) ?? log
-      if (log.head > 0) this.#summaries.set(index, { head: Math.max(head, log.head), at: Math.max(at, log.at) })
+      const { head, at } = this.#summaryOf(topic) ?? log
+      this.#summaries ??= { heads: new Float64Array(SUMMARIES), times: new Float64Array(SUMMARIES) }
+      this.#summaries.heads[index] = Math.max(head, log.head)
+      this.#summaries.times[index] = Math.max(at, log.at)
       this.#evictedSequence = Math.max(this.#evictedSequence, bestEffort?.sequence ?? 0)
       this.#context.retention.clear(log)
       this.#streams.delete(topic)
@@ -540,7 +548,7 @@ export class Publisher {
 
   #subscribe(member: Member, topic: string): void {
     if (member.cursors.has(topic) || member.cursors.size >= MAX_SUBSCRIPTIONS) return
-    const hasSummary = this.#summaries.has(hashTopic(topic) % SUMMARIES)
+    const hasSummary = this.#summaryOf(topic) !== undefined
     const stream = this.#streams.get(topic) ?? (hasSummary ? this.#open(topic) : undefined)
     const missed = (member.isInitial ? this.#discovery?.sent.get(topic) : undefined) ?? []
     const cursor = { member, acked: -1, received: 0, begin: missed.length > 0 ? 0 : (stream?.log.head ?? 0), ticks: 0 }
