@@ -210,3 +210,17 @@ describe.each(Object.entries(FEATURES))('ready() of every feature: %s', (_, open
     )
   })
 })
+
+it('ready() of a session times out until the writes of its token have arrived', async () => {
+  const { net, nodes } = await startCluster(2)
+  const [a, b] = nodes as [Node, Node]
+  const [first, second] = [await a.store('x'), await b.store('x')]
+  const heal = net.partition([a], [b])
+  const writer = first.session()
+  await net.settle(writer.set('k', 'v'))
+  const reader = second.session(writer.token)
+  await expect(net.settle(reader.ready(), 70_000)).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+  heal()
+  await net.settle(reader.ready())
+  expect(reader.get('k')?.text).toBe('v')
+})

@@ -19,9 +19,9 @@ export interface Syncing {
   catchUp(): Promise<void>
 }
 
-/** Implements `ready()` of a store or a CRDT. @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED`, or as `catchUp()`. */
+/** Implements `ready()` of replicated state. @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED`, or as `catchUp()`. */
 export async function awaitReady(
-  { host, node }: Pick<Context, 'host' | 'node'>,
+  { host, node }: Pick<Context, 'host'> & { readonly node: Pick<Context['node'], 'ready'> },
   replica: Syncing,
   pending: PendingOperations,
   options: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal | undefined },

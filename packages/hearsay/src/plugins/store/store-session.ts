@@ -1,5 +1,5 @@
 import { fromBase64, toBase64 } from '../shared/base64.ts'
-import { checkSignalOption } from '../../node/option-types.ts'
+import { awaitReady } from '../shared/ready.ts'
 import { badOption, checkString } from '../../base/errors.ts'
 import type { CausalSession } from '../../protocols/state/index.ts'
 import type { OpenStore } from './open-store.ts'
@@ -44,16 +44,19 @@ export class StoreSession<T = Uint8Array> {
    * Resolves when this node has every write that the token depends on. Until then, reads and writes fail with
    * `ERR_NOT_CAUGHT_UP`.
    *
-   * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`.
+   * @param options - `timeoutMs` defaults to 60,000.
+   * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED` or `ERR_CLOSED`.
    * @example
-   * await session.ready({ signal: AbortSignal.timeout(2000) })
+   * await session.ready({ timeoutMs: 2000 })
    */
-  async ready(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    const { signal } = checkSignalOption(options)
+  async ready(options: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal } = {}): Promise<void> {
+    const { context, subject, pending } = this.#store
     this.#store.assertOpen()
     let stop = (): void => {}
-    const caughtUp = (): Promise<void> => new Promise((resolve) => (stop = this.#session.onceCaughtUp(resolve)))
-    await this.#store.pending.run(caughtUp, signal).finally(() => stop())
+    const catchUp = (): Promise<void> => new Promise((resolve) => (stop = this.#session.onceCaughtUp(resolve)))
+    const session = { subject: `a session of ${subject}`, missing: [], catchUp }
+    const node = { ready: Promise.resolve() } // the token says what is needed, so the node need not have joined
+    await awaitReady({ host: context.host, node }, session, pending, options).finally(() => stop())
   }
 
   /**
