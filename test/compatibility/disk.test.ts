@@ -75,7 +75,10 @@ describe.each(recordedVersions())('the files of %s', (version) => {
       for (const kind of readdirSync(folder).filter((entry) => !/^(?:store|mailbox)/.test(entry))) {
         const sample = SAMPLE_VALUES.get(kind)
         if (sample === undefined) throw new Error(`the type ${kind} no longer exists`)
-        expect((await sample.open(node, join(folder, kind))).read(), kind).toEqual(sample.expected)
+        const opening = sample.open(node, join(folder, kind))
+        if (version === '0.2.0' && kind === 'lww-map')
+          await expect(opening).rejects.toMatchObject({ code: 'ERR_CORRUPT' })
+        else expect((await opening).read(), kind).toEqual(sample.expected)
       }
     })
   })

@@ -9,6 +9,9 @@ interface Handle {
   count(): number
 }
 
+/** The timeout of `net.settle()` has the same code. */
+const TIMEOUT = { code: 'ERR_TIMEOUT', message: expect.not.stringContaining('virtual time') }
+
 function start(net: VirtualNetwork, name: string, join: string[] = []) {
   return net
     .createNode({ name, join, plugins: [mailbox(), ring(), catalog(), clock({ minMembers: 1 })] })
@@ -86,7 +89,7 @@ describe.each(Object.entries(REPLICATED))('ready() of a %s', (feature, open) => 
       for (const node of nodes) net.pause(node)
     })
     const handle = await open(newcomer, 'x')
-    await expect(net.settle(handle.ready({ timeoutMs: 30_000 }))).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+    await expect(net.settle(handle.ready({ timeoutMs: 30_000 }))).rejects.toMatchObject(TIMEOUT)
     for (const node of nodes) net.resume(node)
     await net.settle(handle.ready())
     expect(handle.count()).toBe(1)
@@ -164,6 +167,7 @@ describe.each(Object.entries(REPLICATED))('ready() of a %s', (feature, open) => 
 
 const FEATURES: Record<string, (node: Node, name: string) => Promise<Pick<Handle, 'ready'>>> = {
   ...REPLICATED,
+  topic: async (node, name) => node.topic(name),
   ring: async (node, name) => node.ring(name),
   catalog: async (node) => node.catalog,
   clock: async (node) => node.clock,
@@ -190,8 +194,8 @@ describe.each(Object.entries(FEATURES))('ready() of every feature: %s', (_, open
     for (const node of nodes) net.pause(node)
     if (fault === 'is still joining') await start(net, 'seed', ['n0'])
     const handle = await open(await start(net, 'new', [fault === 'is still joining' ? 'seed' : 'n0']), 'x')
-    await expect(net.settle(handle.ready({ timeoutMs: 30_000 }))).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
-    await expect(net.settle(handle.ready(), 120_000)).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+    await expect(net.settle(handle.ready({ timeoutMs: 30_000 }))).rejects.toMatchObject(TIMEOUT)
+    await expect(net.settle(handle.ready(), 120_000)).rejects.toMatchObject(TIMEOUT)
     for (const node of nodes) net.resume(node)
     await expect(net.settle(handle.ready({ timeoutMs: 50_000 }))).resolves.toBeUndefined()
   })
@@ -219,7 +223,7 @@ it('ready() of a session times out until the writes of its token have arrived', 
   const writer = first.session()
   await net.settle(writer.set('k', 'v'))
   const reader = second.session(writer.token)
-  await expect(net.settle(reader.ready(), 70_000)).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+  await expect(net.settle(reader.ready(), 70_000)).rejects.toMatchObject(TIMEOUT)
   heal()
   await net.settle(reader.ready())
   expect(reader.get('k')?.text).toBe('v')

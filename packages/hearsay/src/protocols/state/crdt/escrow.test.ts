@@ -152,6 +152,18 @@ describe.each<EscrowType>([BoundedCounter, Stock])('$kind', (type) => {
     expect(() => a.value.add(1)).toThrow(expect.objectContaining({ code: 'ERR_CLOSED' }))
   })
 
+  it('gives nothing to a replica that asked before the leave began, and may have crashed since', () => {
+    const [a, crashed, live] = createReplicas(type, 'abc') as [TestReplica, TestReplica, TestReplica]
+    a.value.add(100)
+    for (const { value } of [crashed, live]) value.onRemoteDelta()
+    crashed.receive(a.encode())
+    crashed.value.take(100)
+    a.value.onClose()
+    a.receive(crashed.encode())
+    for (let round = 0; round < 6; round++) exchange([a, live])
+    expect([a.value.unconfirmed(), live.value.value]).toEqual([undefined, 100])
+  })
+
   it('tolerates forged accounts', () => {
     const name = fc.constantFrom('a', 'b', 'c', 'z')
     const count = fc.oneof(fc.nat(9), fc.constantFrom(Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER - 1))

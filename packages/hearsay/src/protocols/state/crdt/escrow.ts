@@ -315,6 +315,7 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
 
   /** Answers each request once, as soon as there is a balance to share. */
   #answerRequests(before: Account): Account {
+    if (before.isLeaving) return before // a request may be older than its sender's crash, so only volunteers get units
     const { state, replica: self } = this.context
     let account = before
     for (const requester of this.#answered.keys()) if (!state.accounts.has(requester)) this.#answered.delete(requester)
