@@ -43,19 +43,30 @@ function outcomesOf({ entries }: ShardingHistory): Map<number, Entry> {
   return new Map([...entriesOf(entries, 'answered'), ...entriesOf(entries, 'rejected')].map((each) => [each.id, each]))
 }
 
+/** The entries that change who has a key, by history and key. */
+const HOLDINGS = new WeakMap<ShardingHistory, Map<number, Entry[]>>()
+
+function holdingsOf(history: ShardingHistory, key: number): Entry[] {
+  const byKey = HOLDINGS.get(history) ?? new Map<number, Entry[]>()
+  const isRelevant = (entry: Entry): boolean =>
+    entry.type === 'serving' || entry.type === 'received' || entry.type === 'removed'
+      ? entry.key === key
+      : entry.type === 'killed' || entry.type === 'left'
+  const entries = byKey.get(key) ?? history.entries.filter(isRelevant)
+  HOLDINGS.set(history, byKey.set(key, entries))
+  return entries
+}
+
 /** Returns the clients that served a key or had its state in a time span, or that served it last before. */
-function holdersOf({ entries }: ShardingHistory, key: number, start: number, end: number): Set<number> {
+function holdersOf(history: ShardingHistory, key: number, start: number, end: number): Set<number> {
   const holders = new Set<number>()
   let latest: number | undefined
-  for (const entry of entries) {
-    if (entry.at > end) break
-    if (!('key' in entry) || entry.key !== key) continue
-    if (entry.type === 'serving' || entry.type === 'received') holders.add(entry.client)
-    if (entry.type === 'serving' && entry.at < start) latest = entry.client
-    if (entry.type === 'removed' && entry.at < start) holders.delete(entry.client)
+  for (const { type, client, at } of holdingsOf(history, key)) {
+    if (at > end) break
+    if (type === 'serving' || type === 'received') holders.add(client)
+    else if (at < start) holders.delete(client)
+    if (type === 'serving' && at < start) latest = client
   }
-  for (const { type, client, at } of entries)
-    if ((type === 'killed' || type === 'left') && at < start) holders.delete(client)
   return latest === undefined ? holders : holders.add(latest)
 }
 
@@ -107,6 +118,7 @@ function* needlessErrors(history: ShardingHistory): Iterable<string> {
   const outcomes = outcomesOf(history)
   const leaves = timesOf(history, 'leaving')
   const requests = entriesOf(history.entries, 'requesting')
+  const starts = entriesOf(history.entries, 'started')
   for (const request of requests) {
     const outcome = outcomes.get(request.id)
     if (outcome?.type !== 'rejected') continue
@@ -114,7 +126,7 @@ function* needlessErrors(history: ShardingHistory): Iterable<string> {
     // A handler passes its signal on, and the request of that handler is judged itself.
     if (code === 'ERR_ABORTED' && request.parent !== undefined) continue
     if (code === 'ERR_EMPTY_RING' && !hadOwner(history, request.at, at)) continue
-    const isHeldUp = (each: Request): boolean => hadFault(history, each, outcome)
+    const isHeldUp = (each: Request): boolean => hadFault(history, starts, each, outcome)
     const isExplained =
       code === 'ERR_CLOSED'
         ? (leaves.get(client) ?? Number.POSITIVE_INFINITY) <= at
@@ -128,11 +140,11 @@ function* needlessErrors(history: ShardingHistory): Iterable<string> {
  * Returns whether a fault came between the caller and the owner of a key. A key that moves also waits for the other
  * members, each of which must confirm that it no longer has the key, and a lease needs a majority of them.
  */
-function hadFault(history: ShardingHistory, request: Request, rejection: Entry & { type: 'rejected' }): boolean {
+function hadFault(history: ShardingHistory, starts: readonly (Entry & { type: 'started' })[], request: Request, rejection: Entry & { type: 'rejected' }): boolean {
   const { key, client, at } = request
   const names = [request.owner, rejection.owner]
   const holders = holdersOf(history, key, at, rejection.at)
-  const owners = entriesOf(history.entries, 'started').filter(({ name }) => names.includes(name))
+  const owners = starts.filter(({ name }) => names.includes(name))
   const isMoving = holders.size !== 1 || names[0] !== names[1] || !owners.some((owner) => holders.has(owner.client))
   const parties = new Set([client, ...holders, ...owners.map((owner) => owner.client)])
   const kinds = [
@@ -153,15 +165,14 @@ function hadFault(history: ShardingHistory, request: Request, rejection: Entry &
 }
 
 function* overlappingHandlers(history: ShardingHistory): Iterable<string> {
+  const ends = new Map(entriesOf(history.entries, 'served').map((end) => [`${end.client} ${end.id}`, end]))
   let running: Serving[] = []
   for (const entry of history.entries) {
     if (entry.type === 'killed' || entry.type === 'left') running = running.filter((run) => run.client !== entry.client)
     if (entry.type === 'served') running = running.filter((run) => run.client !== entry.client || run.id !== entry.id)
     if (entry.type !== 'serving') continue
     for (const other of running.filter(({ key, client }) => key === entry.key && client !== entry.client)) {
-      const end = entriesOf(history.entries, 'served').find(
-        ({ id, client, at }) => id === other.id && client === other.client && at >= entry.at,
-      )
+      const end = ends.get(`${other.client} ${other.id}`)
       if (!mayOverlap(history, other, entry, end?.isAborted === true ? end.at : undefined, 0))
         yield `key ${entry.key} was served by ${where(entry)}, while the handler of ${where(other)} was running`
     }
@@ -221,7 +232,7 @@ function mayHaveDiverged(history: ShardingHistory, key: number, start: number, e
     entry.at >= start &&
     entry.at <= end
   return (
-    history.entries.some(isLost) ||
+    holdingsOf(history, key).some(isLost) ||
     disturbancesIn(history, ['absence', 'pause', 'minority'], start, end).some((each) => isAmong(each, holders))
   )
 }

@@ -21,8 +21,6 @@ import { WARNING_CHECKERS } from './warnings.ts'
 /** The limits that the documentation states. They are not imported, so that a changed default is noticed. */
 const RETENTION_MS = 60 * SECOND
 const SNAPSHOT_RETRY_MS = 30 * SECOND
-/** How long TCP's backoff can outlast packet loss. */
-const RETRANSMISSION_MS = 13 * SECOND
 const EVENT_BUFFER = 512
 /** A generous reading of "one network delay", and of the "most recent" events that a snapshot can lack after a crash. */
 const MOMENT_MS = SECOND
@@ -357,7 +355,7 @@ function* lateMessages({ subscriptions, published, timeline, rounds, live }: His
         if (kind === 'crash') return to + RETENTION_MS
         return kind === 'partition' || kind === 'pause'
           ? healedAt + PROMPT_MS
-          : Math.max(to, healedAt + RETRANSMISSION_MS)
+          : to
       }
       const dueAt = endOfOutage(causes, message.at + PROMPT_MS, endOf)
       if (arrivedAt > dueAt)

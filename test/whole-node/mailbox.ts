@@ -43,7 +43,7 @@ export class MailboxApplication {
     const [box, all] = [this.#mailbox, this.#history.mail]
     if (box === undefined) return
     const roll = randomInt(random, 10)
-    if (roll < 3) return this.#track('mailbox.receive', () => this.#visit(box, pick(RECIPIENTS, random)))
+    if (roll < 3) return this.#track('mailbox.receive', () => this.#attempt(this.#visit(box, pick(RECIPIENTS, random))))
     if (roll > 3 || all.length === 0) {
       const ttlMs = pick([2 * SECOND, undefined, undefined], random)
       const to = pick(RECIPIENTS, random)
@@ -52,7 +52,7 @@ export class MailboxApplication {
     const mail = roll === 3 ? pick(all, random) : (all.at(-1) as Mail)
     const { id, to, ttlMs } = mail
     this.#track('mailbox.send', async () => {
-      if (await this.#write(box.send(to, id, { id, ...(ttlMs !== undefined && { ttlMs }) }))) mail.isAccepted = true
+      if (await this.#attempt(box.send(to, id, { id, ...(ttlMs !== undefined && { ttlMs }) }))) mail.isAccepted = true
     })
   }
 
@@ -70,13 +70,13 @@ export class MailboxApplication {
       const mail = this.#history.mail[Number(id)] as Mail
       mail.yields.push({ process, at: this.#net.now })
       this.#track('mailbox.ack', async () => {
-        if (await this.#write(box.ack(to, id))) mail.acks.push({ process, at: this.#net.now })
+        if (await this.#attempt(box.ack(to, id))) mail.acks.push({ process, at: this.#net.now })
       })
     }
   }
 
-  /** Returns whether a write for two replicas succeeded. The checkers of the stores judge its timeouts. */
-  async #write(call: Promise<unknown>): Promise<boolean> {
+  /** Returns whether a call succeeded. The checkers of the stores judge its timeouts. */
+  async #attempt(call: Promise<unknown>): Promise<boolean> {
     const [process, startedAt] = [this.#process, this.#net.now]
     try {
       await call

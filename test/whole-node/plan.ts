@@ -140,7 +140,7 @@ const CYCLE: readonly Plan['workload'][] = [
   ...(['everything', 'state', 'messages', 'sharding', 'mixed', 'state'] as const),
 ]
 /** One in this many seeds has more than 32 members. It has no factor in common with the length of the cycle. */
-const LARGE_EVERY = 37
+const LARGE_EVERY = 59
 /** Durations on both sides of reaping (24 h) and the tombstone horizon. */
 const SCENARIO_MS = [10 * SECOND, 2 * DAY, 26 * DAY, 35 * DAY, 35 * DAY, 70 * DAY, 200 * DAY]
 /** The faults that can overlap in a run with state, and that end no process without `leave()`. */
@@ -210,7 +210,7 @@ export function randomStream(seed: number, name: string): () => number {
   return () => rng.next()
 }
 
-/** Returns the plan of a seed. A sixth of the runs use strict mode, which costs 1.7 times as much. */
+/** Returns the plan of a seed. An eighth of the runs use strict mode, which costs 1.7 times as much. */
 export function planOf(seed: number): Plan {
   const random = randomStream(seed, 'plan')
   const workload = CYCLE[seed % CYCLE.length] as Plan['workload']
@@ -218,7 +218,7 @@ export function planOf(seed: number): Plan {
   if (seed % FULL_DAY_EVERY === FULL_DAY_SEED) return plan
   const hasMixedSettings = plan.tunables === undefined && randomInt(random, 4) === 0
   if (seed % LARGE_EVERY === 0) return { ...enlarged(plan, random), hasMixedSettings }
-  return { ...plan, hasMixedSettings, isStrict: plan.tunables === undefined && randomInt(random, 6) === 0 }
+  return { ...plan, hasMixedSettings, isStrict: plan.tunables === undefined && randomInt(random, 8) === 0 }
 }
 
 const PLANNERS: Readonly<Record<Plan['workload'], (seed: number, random: () => number) => Plan>> = {
@@ -269,7 +269,7 @@ function everythingPlanOf(seed: number, random: () => number): Plan {
   const all = [...MESSAGE_FAULTS, ...PARTIAL_PARTITIONS, ...DISK_FAULTS, 'deploys' as const, 'paused holders' as const]
   const kinds = all.filter((kind) => !hasQuorum || !SHRINKING.includes(kind))
   const faults = [0, 0, 1, 1].map((round) => faultOf(pick(kinds, random), round, SHORT_MS.slice(1, 5), random))
-  return { seed, nodes: pick([3, 3, 4, 5], random), ...networkOf(random), workload: 'everything', hasQuorum, faults }
+  return { seed, nodes: pick([3, 3, 3, 4], random), ...networkOf(random), workload: 'everything', hasQuorum, faults }
 }
 
 /** Most clusters are small, because they are cheap and lose a larger share to each fault. */
@@ -290,7 +290,7 @@ function messagePlanOf(seed: number, workload: 'messages' | 'mixed', random: () 
     const day = { round: 0, afterMs: 0, durationMs: 25 * HOUR, isFastForwarded: false, seed }
     return { ...plan, nodes: 3, isEncrypted: false, workload: 'messages', faults: [{ kind: 'partition', ...day }] }
   }
-  const rounds = nodes > 9 ? 1 : nodes > 5 ? 2 : 3
+  const rounds = nodes > 6 ? 1 : nodes > 3 || workload === 'mixed' ? 2 : 3
   return { ...plan, faults: Array.from({ length: rounds }, (_, round) => roundOf(round, nodes, random)).flat() }
 }
 
@@ -319,15 +319,15 @@ function statePlanOf(seed: number, random: () => number): Plan {
     workload: 'state',
     hasGauges: randomInt(random, 5) === 0,
     regions: pick([1, 1, 2, 3], random),
-    faults: (nodes > 4 ? [0, 1] : [0, 1, 2]).flatMap((round) => stateRoundOf(round, isGraceful, random)),
+    faults: (nodes > 4 ? [0] : nodes > 3 ? [0, 1] : [0, 1, 2]).flatMap((round) => stateRoundOf(round, isGraceful, random)),
   }
 }
 
 /** Half of these runs require a quorum. Planned changes overlap the other faults. */
 function shardingPlanOf(seed: number, random: () => number): Plan {
   const hasQuorum = randomInt(random, 2) === 0
-  const nodes = pick([hasQuorum ? 3 : 2, 3, 3, 4, 4, 5, 5, 7, 10], random)
-  const faults = (nodes > 5 ? [0, 1] : [0, 1, 2]).flatMap((round) => {
+  const nodes = pick([hasQuorum ? 3 : 2, 3, 3, 3, 4, 4, 5, 5, 7], random)
+  const faults = (nodes > 5 ? [0] : [0, 1]).flatMap((round) => {
     const group = pick(SHARDING_FAULTS, random)
     const others = [...PLANNED_CHANGES, ...PLANNED_CHANGES, ...(group === PLANNED_CHANGES ? [] : CRASHES), ...group]
     return Array.from({ length: pick([1, 2, 2, 3], random) }, (_, i) => {

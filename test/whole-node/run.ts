@@ -114,7 +114,8 @@ class Run {
         )
         if (this.#violations.length > 0) return
       }
-      for (let ms = 0; ms < TAIL_MS; ms += SECOND) {
+      const hasTail = uses(this.#plan, 'messages') || uses(this.#plan, 'all state')
+      for (let ms = 0; hasTail && ms < TAIL_MS; ms += SECOND) {
         for (const { state } of this.cluster.running) state.sellAll()
         await this.cluster.net.advance(SECOND)
       }

@@ -7,12 +7,13 @@ import { SECOND } from './plan.ts'
  * - `'partition'`: no link and no route through other members connected them, or neither had a way to find the other.
  * - `'pause'` and `'crash'`: that happened to `a`.
  * - `'verdict'`: `b` declared `a` failed, because some member could not reach `a`.
+ * - `'name in use'`: `b` still listed an earlier process with the name of `a`, at another address.
  * - `'heavy loss'`: a fifth or more of their packets were lost.
  * - `'delay'`: their link was slow or lossy.
  * - `'reset'`: their connections were reset.
  * - `'broken link'`: their link broke, and their traffic had to find a way through a third member.
  */
-export type CauseKind = 'partition' | 'pause' | 'crash' | 'verdict' | 'heavy loss' | 'delay' | 'reset' | 'broken link'
+export type CauseKind = 'partition' | 'pause' | 'crash' | 'verdict' | 'name in use' | 'heavy loss' | 'delay' | 'reset' | 'broken link'
 
 /** A fault, as it affects one pair of processes. A pause and a crash also pair their victim with itself. */
 export interface Cause {
@@ -30,11 +31,13 @@ export interface Cause {
 export const PROMPT_MS: number = 3 * SECOND
 /** That, and as much again for the handoffs that follow. */
 const AFTERMATH_MS = 2 * PROMPT_MS
+/** How long TCP's backoff can outlast packet loss. */
+const RETRANSMISSION_MS = 13 * SECOND
 const MAX_RELAYS = 3
 const NEVER = Number.POSITIVE_INFINITY
 
 /** The causes for which a member may be taken for failed. */
-export const OUTAGES: readonly CauseKind[] = ['partition', 'pause', 'crash', 'verdict', 'heavy loss']
+export const OUTAGES: readonly CauseKind[] = ['partition', 'pause', 'crash', 'verdict', 'name in use', 'heavy loss']
 
 export const ALL_CAUSES: readonly CauseKind[] = [...OUTAGES, 'delay', 'reset', 'broken link']
 
@@ -103,6 +106,7 @@ export class Timeline {
   start(process: Process): void {
     this.#statuses.set(process, { isPaused: false, listed: new Map(), met: new Set(), causes: new Map() })
     this.#byInstance.set(process.instance, process)
+    for (const other of this.#present) this.#noteNamesake(process, other)
     this.#present.push(process)
     this.update()
   }
@@ -147,6 +151,7 @@ export class Timeline {
       this.falseVerdicts.push(`${observer.name} declared ${subject.name} failed at ${(at / SECOND).toFixed(3)} s`)
     else if (type === 'fail' && !hasExited) this.#add('verdict', subject, observer, true)
     else if (isListed && hasExited && isExplained()) this.#add('crash', subject, observer, true)
+    if (isListed && hasExited) for (const successor of this.#present) this.#noteNamesake(successor, observer)
     if (type === 'reap' && !this.#lists(subject, observer)) {
       met.delete(subject)
       this.#status(subject).met.delete(observer)
@@ -196,6 +201,11 @@ export class Timeline {
     return this.#status(observer).listed.get(subject.name) === subject.instance
   }
 
+  #noteNamesake(process: Process, observer: Process): void {
+    const listed = this.#byInstance.get(this.#status(observer).listed.get(process.name))
+    if (listed !== undefined && listed.address !== process.address) this.#add('name in use', process, observer, true)
+  }
+
   #isServing(process: Process): boolean {
     return process.end === undefined && !this.#status(process).isPaused
   }
@@ -240,7 +250,7 @@ export class Timeline {
     const isRight = (observer: Process, subject: Process): boolean =>
       !this.#present.includes(observer) || this.#lists(observer, subject) === (subject.end === undefined)
     if (healedAt === NEVER || (a !== b && !(isRight(a, b) && isRight(b, a)))) return
-    cause.to = this.#now() + AFTERMATH_MS
+    cause.to = this.#now() + (cause.kind === 'heavy loss' ? RETRANSMISSION_MS : AFTERMATH_MS)
     this.#open.delete(cause)
   }
 }

@@ -47,5 +47,6 @@ function shardingHistory(history: History): ShardingHistory {
 function kindOf({ kind, from, healedAt }: Cause, minPauseMs: number): Disturbance['kind'] {
   if (kind === 'partition' || kind === 'verdict') return 'absence'
   if (kind === 'pause') return healedAt - from >= minPauseMs ? 'pause' : 'delay'
+  if (kind === 'name in use') return 'crash'
   return kind === 'broken link' ? 'delay' : kind
 }
