@@ -140,7 +140,12 @@ function* needlessErrors(history: ShardingHistory): Iterable<string> {
  * Returns whether a fault came between the caller and the owner of a key. A key that moves also waits for the other
  * members, each of which must confirm that it no longer has the key, and a lease needs a majority of them.
  */
-function hadFault(history: ShardingHistory, starts: readonly (Entry & { type: 'started' })[], request: Request, rejection: Entry & { type: 'rejected' }): boolean {
+function hadFault(
+  history: ShardingHistory,
+  starts: readonly (Entry & { type: 'started' })[],
+  request: Request,
+  rejection: Entry & { type: 'rejected' },
+): boolean {
   const { key, client, at } = request
   const names = [request.owner, rejection.owner]
   const holders = holdersOf(history, key, at, rejection.at)

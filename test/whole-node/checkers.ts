@@ -353,9 +353,7 @@ function* lateMessages({ subscriptions, published, timeline, rounds, live }: His
       const endOf = ({ kind, from, healedAt, to }: Cause): number => {
         if (kind === 'broken link') return from + 2 * PROMPT_MS
         if (kind === 'crash') return to + RETENTION_MS
-        return kind === 'partition' || kind === 'pause'
-          ? healedAt + PROMPT_MS
-          : to
+        return kind === 'partition' || kind === 'pause' ? healedAt + PROMPT_MS : to
       }
       const dueAt = endOfOutage(causes, message.at + PROMPT_MS, endOf)
       if (arrivedAt > dueAt)

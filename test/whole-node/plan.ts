@@ -319,7 +319,9 @@ function statePlanOf(seed: number, random: () => number): Plan {
     workload: 'state',
     hasGauges: randomInt(random, 5) === 0,
     regions: pick([1, 1, 2, 3], random),
-    faults: (nodes > 4 ? [0] : nodes > 3 ? [0, 1] : [0, 1, 2]).flatMap((round) => stateRoundOf(round, isGraceful, random)),
+    faults: (nodes > 4 ? [0] : nodes > 3 ? [0, 1] : [0, 1, 2]).flatMap((round) =>
+      stateRoundOf(round, isGraceful, random),
+    ),
   }
 }
 

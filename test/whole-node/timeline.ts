@@ -13,7 +13,16 @@ import { SECOND } from './plan.ts'
  * - `'reset'`: their connections were reset.
  * - `'broken link'`: their link broke, and their traffic had to find a way through a third member.
  */
-export type CauseKind = 'partition' | 'pause' | 'crash' | 'verdict' | 'name in use' | 'heavy loss' | 'delay' | 'reset' | 'broken link'
+export type CauseKind =
+  | 'partition'
+  | 'pause'
+  | 'crash'
+  | 'verdict'
+  | 'name in use'
+  | 'heavy loss'
+  | 'delay'
+  | 'reset'
+  | 'broken link'
 
 /** A fault, as it affects one pair of processes. A pause and a crash also pair their victim with itself. */
 export interface Cause {
@@ -144,7 +153,9 @@ export class Timeline {
     if (subject === undefined || !this.#present.includes(observer)) return
     const hasExited = !this.#present.includes(subject)
     // A member that has missed the end of a process passes it on as alive.
-    const since = Math.min(at, subject.end?.at ?? at)
+    // A paused observer reads old gossip when it resumes.
+    const [pause] = this.between(observer, observer, at, at, ['pause'])
+    const since = Math.min(at, subject.end?.at ?? at, pause?.from ?? at)
     const isExplained = (): boolean =>
       this.wasUnreachable(subject, since, at) || (hasExited && this.around(subject, since, at).length > 0)
     if (type === 'fail' && !isExplained())

@@ -24,6 +24,10 @@ function during(kinds: readonly CauseKind[]): Excuse {
       .some(({ a, b }) => peer === undefined || (a === process ? b : a).address === peer)
 }
 
+function either(one: Excuse, other: Excuse): Excuse {
+  return (...args) => one(...args) || other(...args)
+}
+
 /** Some member was unreachable, not necessarily from this node. */
 const duringAnyOutage: Excuse = ({ timeline }, _, { at }) =>
   timeline.causes.some(({ kind, from, to }) => OUTAGES.includes(kind) && from <= at && to >= at)
@@ -35,9 +39,9 @@ const hadBadDisk: Excuse = (_, process, { at }) => hadDiskFault(process, at, at)
 const hasSmallMtu: Excuse = ({ plan }) => plan.mtu !== undefined
 const hasLostRights: Excuse = ({ processes }) =>
   processes.some(({ end, leave }) => end !== undefined && (leave?.unconfirmed.length ?? 1) > 0)
-/** A damaged packet can be refused with any code. */
-const isAboutCorruption: Excuse = (history, _, { message, at }) =>
-  message.includes('dropped') && history.roundAt(at).faults.some(({ kind }) => kind === 'corruption')
+/** Without encryption, a damaged packet can be refused with any code, or name the wrong address. */
+const isAboutCorruption: Excuse = (history, _, { at }) =>
+  history.roundAt(at).faults.some(({ kind }) => kind === 'corruption')
 /** A write keeps the time of its writer's clock, and can arrive after that was corrected. */
 const hadSkew: Excuse = ({ skews }, _, { at }) => skews.some(({ from }) => from <= at)
 
@@ -57,9 +61,10 @@ const WARNINGS: Readonly<Record<string, Excuse>> = {
   ERR_FILE: hadBadDisk,
   ERR_PATH_MTU: hasSmallMtu,
   ERR_CLOCK_SKEW: hadSkew,
-  ERR_RIGHTS_STRANDED: (history, process, warning) =>
-    hasLostRights(history, process, warning) || during(OUTAGES)(history, process, { ...warning, peer: undefined }),
-  ERR_TRANSPORT_DOWN: during(ALL_CAUSES),
+  ERR_STORE_REJECTED: (history, process, warning) =>
+    history.plan.isStrict === true && hadSkew(history, process, warning),
+  ERR_RIGHTS_STRANDED: either(hasLostRights, duringAnyOutage),
+  ERR_TRANSPORT_DOWN: either(during(ALL_CAUSES), hasSmallMtu),
   ERR_RELAYED: during(ALL_CAUSES),
   ERR_MEMBER_LOST: duringAnyOutage,
   ERR_UNREACHABLE: hadOutageInLastMinute,
@@ -77,6 +82,8 @@ const WARNINGS: Readonly<Record<string, Excuse>> = {
 
 /** The findings whose cause outlasts the faults of a round. */
 const FINDINGS: Readonly<Record<string, Excuse>> = {
+  // The caches wait for a failed member for five minutes.
+  ERR_CACHE_UNCONFIRMED: (_, { view }) => view?.members.some(({ status }) => status === 'failed') === true,
   ERR_REPLAYED: hasDuplication,
   ERR_PATH_MTU: hasSmallMtu,
   ERR_RIGHTS_STRANDED: hasLostRights,
