@@ -12,6 +12,7 @@ describe('a successor with the same name at a new address', () => {
     await net.settle(old.leave({ timeoutMs: 1500 }))
     heal()
     const { name, address } = await net.createNode({ name: old.name, join: rest.map((node) => node.address) })
-    await net.until(() => rest.every((node) => node.member(name)?.address === address), 2000, 50)
+    await net.advance(2000)
+    expect(rest.map((node) => node.member(name)?.address)).toEqual(rest.map(() => address))
   })
 })

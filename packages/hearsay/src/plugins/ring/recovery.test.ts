@@ -19,10 +19,11 @@ describe('ring: handlers that call each other', () => {
       },
     })
     const [a, b] = [await cluster.add('a', transfers), await cluster.add('b', transfers)]
-    let [isRunning, slowestMs] = [true, 0]
+    const stop = new AbortController()
+    let slowestMs = 0
     const clients = Array.from({ length: loops }, async (_, loop) => {
       await net.sleep(loop % 7)
-      for (let startedAt = net.now; isRunning; startedAt = net.now) {
+      for (let startedAt = net.now; !stop.signal.aborted; startedAt = net.now) {
         await a.ring.request(`k${loop % keys}`, `k${target(loop % keys)}`)
         slowestMs = Math.max(slowestMs, net.now - startedAt)
       }
@@ -31,7 +32,7 @@ describe('ring: handlers that call each other', () => {
     await net.settle((await cluster.start('c', transfers)).ring.ready())
     await net.advance(130)
     expect(await net.settle(b.ring.drain())).toEqual({ unconfirmed: [] })
-    isRunning = false
+    stop.abort()
     await net.settle(Promise.all(clients))
     expect(slowestMs).toBeLessThan(2000)
     expect(cluster.all.flatMap(({ counts }) => [...counts.values()]).reduce((sum, count) => sum + count)).toBe(0)
