@@ -78,7 +78,8 @@ describe('ring: owners', () => {
 
   it('with requireQuorum, serves no key in a minority', async () => {
     const cluster = new CounterRing()
-    for (const name of ['a', 'b', 'c']) await cluster.add(name, { requireQuorum: true }, { partition: { expected: 3 } })
+    for (const name of ['a', 'b', 'c'])
+      await cluster.start(name, { requireQuorum: true }, { partition: { expected: 3 } })
     const [a, b, c] = cluster.all as [(typeof cluster.all)[0], (typeof cluster.all)[0], (typeof cluster.all)[0]]
     await cluster.net.until(() => a.ring.members().length === 3)
     const key = keyOwnedBy(a, 'c')
@@ -86,6 +87,7 @@ describe('ring: owners', () => {
     cluster.net.partition([a.node, b.node], [c.node])
     await cluster.net.advance(60_000)
     expect(await cluster.codeOf(c.ring.request(key))).toBe('ERR_EMPTY_RING')
+    expect(await cluster.codeOf(c.ring.ready())).toBe('ERR_TIMEOUT')
     expect(await cluster.codeOf(a.ring.request(key))).toBe('resolved')
   })
 })
