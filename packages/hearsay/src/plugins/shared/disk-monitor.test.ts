@@ -17,7 +17,7 @@ const codesOf = (node: HearsayNode): string[] => node.findings().map(({ code }) 
 describe.each([
   ['is full', 'ERR_DISK_FULL', (disk: MemoryDisk) => disk.fill()],
   ['fails', 'ERR_FILE', (disk: MemoryDisk) => disk.fail()],
-])('while a disk %s and afterwards', (_, code, breakDisk) => {
+])('while a disk %s and afterwards', (_fault, code, breakDisk) => {
   it('a store reports it, catches up, and keeps all acknowledged writes', async () => {
     const { net, a, b } = await startPair()
     const [first, second] = await net.settle(Promise.all([a.store('s', DURABLE), b.store('s', DURABLE)]))

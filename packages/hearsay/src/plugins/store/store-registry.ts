@@ -140,17 +140,19 @@ export class StoreRegistry {
       const unverified = signatures && storage ? await this.#verify(name, storage, signatures, options.signal) : []
       const store = new OpenStore(this.#services, name, options, storage, signatures && { signatures, unverified })
       this.#stores.set(name, store)
-      void store.released.then(() => {
-        if (this.#stores.get(name) !== store) return
-        this.#stores.delete(name)
-        this.#untrustedAt.delete(name)
-        if (folder !== undefined) this.#disk.clear(folder)
-      })
+      void store.released.then(() => this.#forget(store, folder))
       return new ReplicatedStore(store, options.signal)
     } catch (error) {
       await storage?.close?.()
       throw error
     }
+  }
+
+  #forget(store: AnyOpenStore, folder: string | undefined): void {
+    if (this.#stores.get(store.name) !== store) return
+    this.#stores.delete(store.name)
+    this.#untrustedAt.delete(store.name)
+    if (folder !== undefined) this.#disk.clear(folder)
   }
 
   /** Returns the keys whose stored records fail the verification. */

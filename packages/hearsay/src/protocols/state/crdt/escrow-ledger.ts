@@ -4,7 +4,15 @@ import { encodeUtf8 } from '../../../base/utf8.ts'
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
 import type { CrdtState } from './crdt.ts'
-import { type Account, NEW_ACCOUNT, readAccount, readCounter, readMap, writeAccount, writeMap } from './escrow-account.ts'
+import {
+  type Account,
+  NEW_ACCOUNT,
+  readAccount,
+  readCounter,
+  readMap,
+  writeAccount,
+  writeMap,
+} from './escrow-account.ts'
 import { ownerOf } from './ownership.ts'
 
 const HASH = new SipHash(new Uint8Array(16))

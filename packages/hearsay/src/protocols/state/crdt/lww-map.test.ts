@@ -33,7 +33,16 @@ describe('LwwMap', () => {
   function churn(replica: TestReplica<LwwMap>, count: number): void {
     const apply = (delta: DotStore): void => replica.update(delta)
     const { state, clock, writer } = replica
-    const map = new LwwMap({ ...replica, state, clock, writer, apply, assertWritable() {}, publish() {} })
+    const map = new LwwMap({
+      replica: writer,
+      isSynced: true,
+      state,
+      clock,
+      writer,
+      apply,
+      assertWritable() {},
+      publish() {},
+    })
     for (let i = 0; i < count; i++) {
       map.set(`${i}`.padStart(250, 'k'), 1)
       map.delete(`${i}`.padStart(250, 'k'))
@@ -49,7 +58,7 @@ describe('LwwMap', () => {
 
   it('lets a deletion win over an older concurrent write, also after its tombstone is gone', () => {
     let now = 0
-    const [a, b, stale] = createReplicas(LwwMap, 'abc', () => now++) as TestReplica<LwwMap>[] as [
+    const [a, b, stale] = createReplicas(LwwMap, 'abc', () => now++) as [
       TestReplica<LwwMap>,
       TestReplica<LwwMap>,
       TestReplica<LwwMap>,
