@@ -46,6 +46,8 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
    * `'messages'`.
    */
   trafficClass?(message: M): TrafficClass
+  /** Whether a datagram tests the direct link to a member, and so must not be relayed around a broken one. Default: no. */
+  testsLink?(message: M): boolean
   /**
    * Returns a finite number, such as the hash of a topic, that selects one of the protocol's 1021 send queues per class.
    * Any other result makes `send` throw a `RangeError`. Queues of one class take turns and have separate flow control, so

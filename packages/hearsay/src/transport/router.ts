@@ -91,6 +91,10 @@ export class Router implements SocketRouter {
     return broken.length === 0 ? [] : [{ code: 'ERR_RELAYED', message: this.#explain(broken), advice: ADVICE }]
   }
 
+  isRelayed(peer: PeerId): boolean {
+    return this.#listener.routeTo(peer) !== undefined
+  }
+
   /** Opens a socket to a peer, directly or along a route. */
   connect(peer: PeerId, listener: ResumableListener, route: Route | undefined): ResumableSocket {
     const socket = new ResumableSocket(this, listener, true)

@@ -323,7 +323,8 @@ export class NodeTransport {
       !needsConnection &&
       size <= this.packetBudget &&
       !this.#needsSteps(size) &&
-      listener.channelTo(to) !== 'connection' &&
+      (listener.channelTo(to) !== 'connection' ||
+        (protocol.testsLink?.(message.message) === true && this.#pool.router.isRelayed(to))) &&
       this.#fitsPath(to, size + this.#datagramCodec.overhead) &&
       this.#context.signer?.maySign(this.#context.host.now()) !== false
     this.#sent.add(message, isDatagram ? 'datagram' : 'connection')

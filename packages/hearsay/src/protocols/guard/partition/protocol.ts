@@ -49,4 +49,5 @@ export const PARTITION_PROTOCOL: Protocol<PartitionMessage, PartitionGuardEvent>
     [PARTITION_TAGS.grant]: record({ from: UINT, round: UINT }),
   },
   trafficClass: () => 'control',
+  testsLink: ({ tag }) => tag <= PARTITION_TAGS.more, // other members pass these records on anyway
 }
