@@ -115,8 +115,8 @@ function listDifference(ours: unknown, theirs: readonly unknown[], path: string)
 
 function recordDifference(ours: unknown, theirs: Tree, path: string): string | undefined {
   const record = (ours instanceof Map ? Object.fromEntries(ours) : ours) as Tree
-  const keys = Object.keys(record)
-  const extra = keys.filter((key) => !(key in theirs))
+  // hearsay's extension of the push-pull header decodes to 0 where it is absent
+  const extra = Object.keys(record).filter((key) => !(key in theirs) && !(key === 'Waiting' && record[key] === 0))
   if (extra.length > 0) return `${path} has ${extra.join()} too`
   return firstOf(Object.keys(theirs).map((key) => difference(record[key], theirs[key], `${path}.${key}`)))
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { rawMessages } from '../../../../test/support/raw-messages.ts'
 import { decodeUtf8 } from '../base/utf8.ts'
 import type { Host, NodeHost } from '../host/host.ts'
 import type { Socket, SocketListener } from '../host/network.ts'
@@ -170,14 +171,10 @@ describe('TCP in the virtual cluster', () => {
 describe('datagrams in the virtual cluster', () => {
   it('are lost if they exceed the MTU', async () => {
     const net = virtualNetwork({ mtu: 300 })
-    const [a, b] = await pair(net)
-    const received: string[] = []
-    b.on('event', ({ name }) => received.push(name))
-    for (const size of [10, 400]) {
-      a.sendEvent(`${size} bytes`, crypto.getRandomValues(new Uint8Array(size)))
-      await net.advance(2000)
-    }
-    expect(received).toEqual(['10 bytes'])
+    const [a, b] = await net.createCluster(2, { plugins: [rawMessages()] })
+    for (const size of [10, 400]) a?.raw.send('node-2', { body: new Uint8Array(size) }, 'datagram')
+    await net.advance(2000)
+    expect(b?.raw.received.map(({ body }) => body.length)).toEqual([10])
   })
 
   it('are corrupted and duplicated, which a node with a key survives', async () => {
