@@ -58,7 +58,13 @@ const rings = [true, false].map((requireQuorum) => {
   node.singleton(
     `task ${requireQuorum}`,
     async ({ signal }) => {
-      const interval = { resource: 'singleton', requireQuorum, member: name, from: monotonicNow(), to: Number.MAX_VALUE }
+      const interval = {
+        resource: 'singleton',
+        requireQuorum,
+        member: name,
+        from: monotonicNow(),
+        to: Number.MAX_VALUE,
+      }
       intervals.push(interval)
       if (!signal.aborted) await once(signal, 'abort')
       interval.to = monotonicNow()
@@ -100,7 +106,11 @@ function step(round: number): void {
     attempt('cache', read)
     const key = KEYS.find((next) => rings[0]?.members().length && rings[0].owner(next).name === other)
     const call = key && rings[round % 2]?.request(key, undefined, { timeoutMs: TIMEOUT_MS })
-    if (call && round % 2 === 0) attempt(`ring key of ${other}`, call.then((owner) => see('rings', String(owner), at)))
+    if (call && round % 2 === 0)
+      attempt(
+        `ring key of ${other}`,
+        call.then((owner) => see('rings', String(owner), at)),
+      )
     else if (call) attempt('ring without a quorum', call)
   }
   if (round % 5 === 0) attempt('invalidate', loadTimes.invalidate(name))

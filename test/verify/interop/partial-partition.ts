@@ -91,7 +91,10 @@ function createNetwork(report: Report): RoutedHosts | undefined {
 async function waitForFeatures(ask: Ask): Promise<void> {
   const at = monotonicNow()
   const seen = async (): Promise<string[]> => notWorkingSince(at, await ask('read'))
-  await waitUntil('every feature works between all members', async () => (await seen()).length === 0, { everyMs: 200, seen })
+  await waitUntil('every feature works between all members', async () => (await seen()).length === 0, {
+    everyMs: 200,
+    seen,
+  })
 }
 
 function reportFault(
@@ -126,7 +129,9 @@ async function runPartition(network: RoutedHosts, ask: Ask, report: Report): Pro
   network.apply(cut(minority, majority))
   const hasTakenOver = async (): Promise<boolean> => {
     const now = monotonicNow()
-    const held = (await intervals()).filter(({ member, to }) => majority.includes(NAMES.indexOf(member)) && to > now - 500)
+    const held = (await intervals()).filter(
+      ({ member, to }) => majority.includes(NAMES.indexOf(member)) && to > now - 500,
+    )
     const count = (requireQuorum: boolean): number =>
       new Set(held.filter((next) => next.requireQuorum === requireQuorum).map(({ resource }) => resource)).size
     return count(true) === KEYS.length + 1 && count(false) === KEYS.length + 1
@@ -134,7 +139,8 @@ async function runPartition(network: RoutedHosts, ask: Ask, report: Report): Pro
   await waitUntil('the majority has all keys and singletons', hasTakenOver, { everyMs: 200 })
   report.figure('a full partition: takeover by the majority', monotonicNow() - cutAt, 'ms')
   const control = async (): Promise<string[]> => overlapping((await intervals()).filter((next) => !next.requireQuorum))
-  const hasBothKinds = async (): Promise<boolean> => (await control()).includes('singleton') && (await control()).length > 1
+  const hasBothKinds = async (): Promise<boolean> =>
+    (await control()).includes('singleton') && (await control()).length > 1
   await waitUntil('the ring and the singleton without a quorum overlap', hasBothKinds, { everyMs: 200 })
   network.apply('flush chain ip router forward\n')
   await waitForFeatures(ask)

@@ -22,7 +22,8 @@ async function canRelayRead(options: NodeOptions): Promise<boolean> {
   await using a = await createNode({ ...common, name: 'a', join: relay.address })
   await using b = await createNode({ ...common, name: 'b', join: relay.address })
   b.handle('echo', (payload) => payload)
-  const echo = (): Promise<string> => a.request('b', 'echo', SECRET).then((bytes) => Buffer.from(bytes).toString(), String)
+  const echo = (): Promise<string> =>
+    a.request('b', 'echo', SECRET).then((bytes) => Buffer.from(bytes).toString(), String)
   await waitUntil('a request passes the relay', async () => (await echo()) === SECRET, { seen: echo })
   expect(a.stats().relayed).toEqual([{ member: 'b', via: ['relay'] }])
   return onMessage.mock.calls.some(([, message]) => 'bytes' in message && Buffer.from(message.bytes).includes(SECRET))

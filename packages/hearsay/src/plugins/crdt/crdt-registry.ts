@@ -18,7 +18,12 @@ import { ValueFolder } from './value-folder.ts'
 import { clockSkewWarning, rejectedFinding, unavailableError } from './value-reports.ts'
 
 /** Deltas have their own broadcast tree, so they neither depend on pub/sub nor queue behind it. */
-const VALUES_TREE: typeof PLUMTREE_PROTOCOL = { ...PLUMTREE_PROTOCOL, id: 13, name: 'values_tree', version: VALUES_PROTOCOL.version }
+const VALUES_TREE: typeof PLUMTREE_PROTOCOL = {
+  ...PLUMTREE_PROTOCOL,
+  id: 13,
+  name: 'values_tree',
+  version: VALUES_PROTOCOL.version,
+}
 
 /** Opens, tracks and closes the CRDTs of one node. */
 export class CrdtRegistry {
