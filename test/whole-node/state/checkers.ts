@@ -135,7 +135,8 @@ function* needlessDoubts(history: History): Iterable<string> {
       (peer) =>
         peer !== process && (peer.settledAt ?? at) <= startedAt && wasAvailable(history, process, peer, startedAt, at),
     )
-    if (hasPeer && runsUntil(process, at))
+    const hadSkew = skews.some(({ from, to }) => from <= at && to >= startedAt)
+    if (hasPeer && !hadSkew && runsUntil(process, at))
       yield `a write for two replicas on ${process.name} timed out at ${seconds(at)}`
   }
 }

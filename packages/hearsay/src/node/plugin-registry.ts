@@ -31,6 +31,9 @@ export class PluginRegistry {
   /** Ordered so that a plugin's hooks follow those of the plugins it uses. */
   readonly #hooks: Hook[] = []
   readonly #draining = new AbortController()
+  #onClosed = (): void => {}
+  /** Ends every wait for a hook, because the timers that would end it stop with the node. */
+  readonly #closed = new Promise<void>((resolve) => (this.#onClosed = resolve))
   readonly #stats: (() => object)[] = []
   readonly #checks: (() => readonly Finding[])[] = []
 
@@ -92,8 +95,9 @@ export class PluginRegistry {
   }
 
   /** Runs the `close` hooks. */
-  close(): Promise<void> {
-    return this.#runInReverse('close', CLOSE_TIMEOUT_MS)
+  async close(): Promise<void> {
+    await this.#runInReverse('close', CLOSE_TIMEOUT_MS)
+    this.#onClosed()
   }
 
   async #drain(drain: Drain): Promise<void> {
@@ -106,7 +110,7 @@ export class PluginRegistry {
       try {
         const work = Promise.resolve(hook.action({ ...drain, signal: forkSignal(signal) }))
         await Promise.race([work, aborted])
-        await withTimeout(host, work, REPORT_TIMEOUT_MS)
+        await withTimeout(host, Promise.race([work, this.#closed]), REPORT_TIMEOUT_MS)
       } catch (error) {
         warn(hookWarning(hook, error))
       }
@@ -121,7 +125,7 @@ export class PluginRegistry {
     for (const hook of this.#hooks.filter((other) => other.phase === phase).reverse()) {
       try {
         const result = hook.action(signal && { signal })
-        if (result !== undefined) await withTimeout(host, result, deadline - host.now())
+        if (result !== undefined) await withTimeout(host, Promise.race([result, this.#closed]), deadline - host.now())
       } catch (error) {
         warn(hookWarning(hook, error))
       }
