@@ -150,7 +150,7 @@ function hadFault(
   const names = [request.owner, rejection.owner]
   const holders = holdersOf(history, key, at, rejection.at)
   const owners = starts.filter(({ name }) => names.includes(name))
-  const isMoving = holders.size !== 1 || names[0] !== names[1] || !owners.some((owner) => holders.has(owner.client))
+  const isMoving = holders.size !== 1 || names[0] !== names[1] || !holders.has(owners.findLast((owner) => owner.at <= rejection.at)?.client ?? -1)
   const parties = new Set([client, ...holders, ...owners.map((owner) => owner.client)])
   const kinds = [
     'absence',

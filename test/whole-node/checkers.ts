@@ -303,10 +303,8 @@ function hasCause(history: History, { process, topic, overflow }: Subscription, 
   return [...new Set(messages.map((message) => message.process))].some((publisher) => {
     const { end, leave } = publisher
     if (end !== undefined && end.at <= gap.at) {
-      // A subscriber that started later hears of the publisher from the members that it has missed.
-      const missed = timeline.around(publisher, end.at, leave?.at ?? gap.at)
-      const isMissed = ({ a, b }: Cause): boolean => a === process || b === process || process.startedAt >= end.at
-      if (end.how !== 'leave' || missed.some(isMissed)) return true
+      const isMissed = process.startedAt >= end.at || timeline.between(process, publisher, end.at, leave?.at ?? gap.at).length > 0
+      if (end.how !== 'leave' || isMissed) return true
     }
     const causes = timeline.between(process, publisher, 0, gap.at)
     return causes.some(({ from }) => {

@@ -82,8 +82,10 @@ const WARNINGS: Readonly<Record<string, Excuse>> = {
 
 /** The findings whose cause outlasts the faults of a round. */
 const FINDINGS: Readonly<Record<string, Excuse>> = {
-  // The caches wait for a failed member for five minutes.
-  ERR_CACHE_UNCONFIRMED: (_, { view }) => view?.members.some(({ status }) => status === 'failed') === true,
+  // The caches wait five minutes for a failed member, and so does a cluster that was replaced during an outage.
+  ERR_CACHE_UNCONFIRMED: ({ live, timeline }, process, { at }) =>
+    process.view?.members.some(({ status }) => status === 'failed') === true ||
+    (live.every(({ settledAt = at }) => settledAt > process.startedAt) && timeline.around(process, at - 5 * MINUTE, at).length > 0),
   ERR_REPLAYED: hasDuplication,
   ERR_PATH_MTU: hasSmallMtu,
   ERR_RIGHTS_STRANDED: hasLostRights,

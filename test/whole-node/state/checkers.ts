@@ -126,6 +126,7 @@ function* needlessDoubts(history: History): Iterable<string> {
       processes.some((each) => hadDiskFault(each, end.at, leave.at))
     for (const { kind, name: object, reason } of peer === undefined ? [] : leave.unconfirmed) {
       if (kind === 'store' && hadSkew) continue
+      if (object.endsWith('stock') && mayLackWitnesses(history, process, end.at, leave.at)) continue
       if (kind === 'quarantine' ? process.mayQuarantine : !TRANSFERABLE.includes(kind) && missedAny) continue
       yield `${name} left at ${seconds(end.at)} beside ${peer?.name}, and reported ${kind} "${object}" (${reason})`
     }
@@ -139,6 +140,15 @@ function* needlessDoubts(history: History): Iterable<string> {
     if (hasPeer && !hadSkew && runsUntil(process, at))
       yield `a write for two replicas on ${process.name} timed out at ${seconds(at)}`
   }
+}
+
+/** A stock's reserve needs half of its witnesses, of which there are two or more. */
+function mayLackWitnesses({ processes, timeline }: History, process: Process, from: number, to: number): boolean {
+  const isLost = (other: Process): boolean =>
+    other !== process &&
+    (timeline.between(process, other, from, to).length > 0 ||
+      (timeline.haveMet(process, other) && other.end !== undefined && other.end.how !== 'leave' && other.end.at <= to))
+  return processes.filter(isLost).length >= 2
 }
 
 function unsold({ sales }: History, object: string): number {

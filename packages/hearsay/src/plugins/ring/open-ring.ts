@@ -264,16 +264,21 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
 
   /** Handles a call of `METHODS.claim`. Returns whether this node accepts the shards. */
   async onClaim(reader: ByteReader, { signal }: WaitOptions): Promise<boolean> {
-    const { ownership, run } = this.context
     const isOffer = reader.byte('the kind of move') === 1
     const length = reader.integer('the number of shards', 1, MAX_CLAIMS)
     const shards = Array.from({ length }, () => reader.integer('a shard', 0, SHARD_COUNT - 1))
     if (isOffer) return this.balancer?.accept(shards) ?? false
+    return this.#claim(shards, { signal }).catch(() => false)
+  }
+
+  async #claim(shards: readonly number[], options: WaitOptions): Promise<boolean> {
+    const { ownership, run } = this.context
     for (const shard of shards) this.balancer?.pin(shard)
     if (!run(() => ownership.claim(shards))) return false
     // A member that has not seen this claim could not outrank it in a later move.
     const isSettled = (): boolean => ownership.isConfirmed || ownership.self.weight === 0
-    return (await this.#waiters.wait(isSettled, { signal }).catch(() => false)) === true
+    if ((await this.#waiters.wait(isSettled, options)) === true) return true
+    throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": not every member has confirmed the move in time`)
   }
 
   /** Resumes the work that waits for the ownership to change. */
@@ -353,7 +358,12 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     writer.byte(Number(isOffer))
     writer.integer(shards.length)
     for (const shard of shards) writer.integer(shard)
-    if (isOwner() && (await this.context.call(member, METHODS.claim, writer.toBytes(), options))[0] === 1) return
+    // This node claims at once. After a call to itself, it would outbid a claim that has arrived in the meantime.
+    const ask = async (): Promise<boolean> =>
+      member === this.context.ownership.self.name && !isOffer
+        ? this.#claim(shards, options)
+        : (await this.context.call(member, METHODS.claim, writer.toBytes(), options))[0] === 1
+    if (isOwner() && (await ask())) return
     if (isOwner()) throw new HearsayError('ERR_BUSY', `${member} accepts no more moved keys in ring "${this.name}"`)
     throw new HearsayError('ERR_NO_SUCH_MEMBER', `"${member}" owns no keys in ring "${this.name}": see ring.members()`)
   }

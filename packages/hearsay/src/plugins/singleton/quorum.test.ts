@@ -32,6 +32,18 @@ async function startThree(seed: number) {
 const SEEDS = [1, 2, 3, 4, 5]
 
 describe('singleton with requireQuorum', () => {
+  it.each([4, 13, 18])('starts only once when all members gain the quorum together (seed %i)', async (seed) => {
+    const net = virtualNetwork({ seed, latency: 0.2, jitterMs: 0.1 })
+    const starts: string[] = []
+    for (const name of ['n1', 'n2', 'n3']) {
+      const join = name === 'n1' ? [] : 'n1'
+      const node = await net.createNode({ name, join, partition: { expected: 3 }, plugins: [singleton()] })
+      node.singleton('task', () => void starts.push(name), { requireQuorum: true })
+    }
+    await net.advance(8000)
+    expect(starts).toHaveLength(1)
+  })
+
   // regression: singleton-runs-twice-with-one-broken-link
   it.each(['d', 'f', 'g'])('runs once when the newcomer %s cannot reach the owner', async (name) => {
     const { net, add, owner, others, working, overlaps } = await startThree(1)

@@ -17,6 +17,7 @@ export function ringElection(ring: Ring, key: string, self: string): Election {
       if (ring.members().every(({ movedShards }) => movedShards === 0)) ring.move(key, self).catch(() => {})
     },
     async claim() {
+      if (!ring.owns(key)) return undefined // another member has claimed it since
       await ring.move(key, self)
       await ring.ready() // all members now know that the key stays on this node
       const hold = await ring.acquire(key)
