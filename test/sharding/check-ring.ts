@@ -150,7 +150,10 @@ function hadFault(
   const names = [request.owner, rejection.owner]
   const holders = holdersOf(history, key, at, rejection.at)
   const owners = starts.filter(({ name }) => names.includes(name))
-  const isMoving = holders.size !== 1 || names[0] !== names[1] || !holders.has(owners.findLast((owner) => owner.at <= rejection.at)?.client ?? -1)
+  const isMoving =
+    holders.size !== 1 ||
+    names[0] !== names[1] ||
+    !holders.has(owners.findLast((owner) => owner.at <= rejection.at)?.client ?? -1)
   const parties = new Set([client, ...holders, ...owners.map((owner) => owner.client)])
   const kinds = [
     'absence',
@@ -189,11 +192,12 @@ function* overlappingHandlers(history: ShardingHistory): Iterable<string> {
 function* wrongCounts(history: ShardingHistory): Iterable<string> {
   const latest = new Map<number, Serving>()
   const counted = new Set<number>()
+  const leaves = timesOf(history, 'leaving')
   for (const run of entriesOf(history.entries, 'serving')) {
     const previous = latest.get(run.key)
     const step = run.count - (previous?.count ?? 0)
     const isExact = step === 1 || (step === 0 && counted.has(run.id))
-    if (!isExact && !mayHaveDiverged(history, run.key, previous?.at ?? run.at, run.at)) {
+    if (!isExact && !mayHaveDiverged(history, leaves, run.key, previous?.at ?? run.at, run.at)) {
       const before = previous === undefined ? 'nothing' : `${previous.count} on ${where(previous)}`
       yield `key ${run.key} counted ${run.count} on ${where(run)}, after ${before}`
     }
@@ -201,7 +205,7 @@ function* wrongCounts(history: ShardingHistory): Iterable<string> {
     counted.add(run.id)
   }
   for (const leave of entriesOf(history.entries, 'left')) {
-    const calledAt = history.entries.find(({ type, client }) => type === 'leaving' && client === leave.client)?.at
+    const calledAt = leaves.get(leave.client)
     const faults = disturbancesIn(
       history,
       ['absence', 'pause', 'crash', 'heavy loss', 'minority'],
@@ -229,13 +233,19 @@ function hadOwner(history: ShardingHistory, start: number, end: number): boolean
 }
 
 /** Returns whether a client that had a key was lost, or could not reach another that had it. */
-function mayHaveDiverged(history: ShardingHistory, key: number, start: number, end: number): boolean {
+function mayHaveDiverged(
+  history: ShardingHistory,
+  leaves: ReadonlyMap<number, number>,
+  key: number,
+  start: number,
+  end: number,
+): boolean {
   const holders = holdersOf(history, key, start, end)
   const isLost = (entry: Entry): boolean =>
     (entry.type === 'killed' || (entry.type === 'left' && !entry.isConfirmed)) &&
     holders.has(entry.client) &&
     entry.at >= start &&
-    entry.at <= end
+    (leaves.get(entry.client) ?? entry.at) <= end
   return (
     holdingsOf(history, key).some(isLost) ||
     disturbancesIn(history, ['absence', 'pause', 'minority'], start, end).some((each) => isAmong(each, holders))

@@ -303,7 +303,8 @@ function hasCause(history: History, { process, topic, overflow }: Subscription, 
   return [...new Set(messages.map((message) => message.process))].some((publisher) => {
     const { end, leave } = publisher
     if (end !== undefined && end.at <= gap.at) {
-      const isMissed = process.startedAt >= end.at || timeline.between(process, publisher, end.at, leave?.at ?? gap.at).length > 0
+      const isMissed =
+        process.startedAt >= end.at || timeline.between(process, publisher, end.at, leave?.at ?? gap.at).length > 0
       if (end.how !== 'leave' || isMissed) return true
     }
     const causes = timeline.between(process, publisher, 0, gap.at)

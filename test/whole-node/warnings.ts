@@ -85,7 +85,8 @@ const FINDINGS: Readonly<Record<string, Excuse>> = {
   // The caches wait five minutes for a failed member, and so does a cluster that was replaced during an outage.
   ERR_CACHE_UNCONFIRMED: ({ live, timeline }, process, { at }) =>
     process.view?.members.some(({ status }) => status === 'failed') === true ||
-    (live.every(({ settledAt = at }) => settledAt > process.startedAt) && timeline.around(process, at - 5 * MINUTE, at).length > 0),
+    (live.every(({ settledAt = at }) => settledAt > process.startedAt) &&
+      timeline.causes.some(({ kind, to }) => OUTAGES.includes(kind) && to >= at - 5 * MINUTE)),
   ERR_REPLAYED: hasDuplication,
   ERR_PATH_MTU: hasSmallMtu,
   ERR_RIGHTS_STRANDED: hasLostRights,

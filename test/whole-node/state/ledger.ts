@@ -56,6 +56,8 @@ export interface Holder {
 export interface Anomaly {
   readonly kind: 'unwritten' | 'unread' | 'returned' | 'quarantined' | 'unready'
   readonly text: string
+  /** The write without which it is no anomaly. */
+  readonly successor?: Write | undefined
 }
 
 /** How far the documentation lets a peer's clock drag a node's timestamps. */
@@ -70,7 +72,7 @@ const TICK_MS = 0.01
  */
 export class Ledger {
   readonly writes: Write[] = []
-  readonly anomalies: Anomaly[] = []
+  anomalies: Anomaly[] = []
   /** Whether any clock has been wrong. */
   hadSkew = false
   /** In strict mode, no value is ever quarantined. */
@@ -144,6 +146,7 @@ export class Ledger {
 
   /** Records that a write has failed because of a disk. Nobody has to keep it. */
   refuse(write: Write): void {
+    this.anomalies = this.anomalies.filter(({ successor }) => successor !== write)
     write.isRefused = true
     write.isExcused = true
     for (const { holdings } of [write.writer, ...this.#running]) holdings.delete(write)
@@ -184,7 +187,7 @@ export class Ledger {
         (other) => other.replaced.has(write) && holder.holdings.has(other),
       )
       if (successor !== undefined)
-        this.#note('returned', `${holder.name} shows ${describe(write)} after ${describe(successor)}`)
+        this.#note('returned', `${holder.name} shows ${describe(write)} after ${describe(successor)}`, successor)
       hold(holder, write, at)
     }
     // A deletion is invisible, but a replica must have it if nothing else can have removed one of its values.
@@ -224,8 +227,8 @@ export class Ledger {
     if (![...this.#running].some(({ holdings }) => holdings.has(write))) write.isExcused = true
   }
 
-  #note(kind: Anomaly['kind'], text: string): void {
-    if (!this.anomalies.some((anomaly) => anomaly.kind === kind)) this.anomalies.push({ kind, text })
+  #note(kind: Anomaly['kind'], text: string, successor?: Write): void {
+    if (!this.anomalies.some((anomaly) => anomaly.kind === kind)) this.anomalies.push({ kind, text, successor })
   }
 }
 

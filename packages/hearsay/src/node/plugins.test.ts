@@ -122,15 +122,18 @@ describe('a plugin', () => {
     expect(calls.join()).toBe('start lower,start upper,leave upper,leave lower,close upper,close lower')
   })
 
-  it.each(['leave', 'drain'] as const)('cannot keep leave() pending after close() with a %s hook that hangs', async (phase) => {
-    const net = virtualNetwork()
-    const stuck = plugin('stuck', (context) => context.hook(phase, () => new Promise<void>(() => {})))
-    const node = await net.createNode({ plugins: [stuck] })
-    const leaving = node.leave()
-    await net.advance(100)
-    await net.settle(node.close())
-    expect(await net.settle(leaving)).toEqual({ unconfirmed: [] })
-  })
+  it.each(['leave', 'drain'] as const)(
+    'cannot keep leave() pending after close() with a %s hook that hangs',
+    async (phase) => {
+      const net = virtualNetwork()
+      const stuck = plugin('stuck', (context) => context.hook(phase, () => new Promise<void>(() => {})))
+      const node = await net.createNode({ plugins: [stuck] })
+      const leaving = node.leave()
+      await net.advance(100)
+      await net.settle(node.close())
+      expect(await net.settle(leaving)).toEqual({ unconfirmed: [] })
+    },
+  )
 
   it('cannot keep the node from leaving with a hook that hangs or throws', async () => {
     const net = virtualNetwork()
