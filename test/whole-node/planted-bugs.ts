@@ -87,7 +87,11 @@ function delay(net: VirtualNetwork, ms: number, matches: (message: TopicMessage)
 /** At least one bug for each checker. Each is a bad setting, or a wrapper that changes what the node does. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   { checker: 'member lists converge', plan: SHORT_PARTITION, tamper: (node) => Object.assign(node, { setTags() {} }) },
-  { checker: 'member lists converge', plan: planWith('partition', 40, { workload: 'membership' }), ...NO_REFUTATION },
+  {
+    checker: 'member lists converge',
+    plan: planWith('pause', 40, { workload: 'membership', nodes: 4 }),
+    ...NO_REFUTATION,
+  },
   {
     checker: 'incarnations never decrease',
     plan: SHORT_PARTITION,

@@ -9,7 +9,7 @@ import { pick, type Plan, randomStream, uses } from '../plan.ts'
 const KEYS = 24
 const MAX_BURST = 8
 /** The documented errors of `ring.move()` when a member comes or goes. */
-const MOVE_ERRORS = ['ERR_NO_SUCH_MEMBER', 'ERR_UNAVAILABLE', 'ERR_MEMBER_LOST', 'ERR_TIMEOUT']
+const MOVE_ERRORS = ['ERR_NO_SUCH_MEMBER', 'ERR_BUSY', 'ERR_UNAVAILABLE', 'ERR_MEMBER_LOST', 'ERR_TIMEOUT']
 
 /** The part of an application that uses a ring, a singleton and a cache. It does nothing until it is opened. */
 export class ShardingApplication {

@@ -131,7 +131,7 @@ export const SHARDING_BUGS: readonly PlantedBug[] = [
   },
   {
     checker: 'no stale fill',
-    plan: PARTITION,
+    plan: planWith('late subscriber', 30, { workload: 'sharding', seed: 2 }),
     tamper: (node) =>
       wrap(node as ShardingNode, 'cache', (open, name) => {
         const cache = open(name)

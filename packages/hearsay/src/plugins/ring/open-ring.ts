@@ -364,7 +364,11 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
         ? this.#claim(shards, options)
         : (await this.context.call(member, METHODS.claim, writer.toBytes(), options))[0] === 1
     if (isOwner() && (await ask())) return
-    if (isOwner()) throw new HearsayError('ERR_BUSY', `${member} accepts no more moved keys in ring "${this.name}"`)
+    if (isOwner())
+      throw new HearsayError(
+        'ERR_BUSY',
+        `${member} accepts no more moved keys in ring "${this.name}", or is leaving it`,
+      )
     throw new HearsayError('ERR_NO_SUCH_MEMBER', `"${member}" owns no keys in ring "${this.name}": see ring.members()`)
   }
 
