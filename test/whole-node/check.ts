@@ -2,7 +2,7 @@ import type { Check, CheckSize, Report } from '../verify/check.ts'
 import { reportTotals, seedCheck } from '../verify/seed-check.ts'
 import { replayedSeed } from '../support/seed.ts'
 import { CHECKERS } from './checkers.ts'
-import { FAULT_KINDS, type Fault, HOUR, MINUTE, type Plan, planOf, SECOND } from './plan.ts'
+import { DAY, FAULT_KINDS, type Fault, HOUR, MINUTE, type Plan, planOf, SECOND } from './plan.ts'
 import { PLANTED_BUGS } from './planted-bugs.ts'
 import { type Outcome, runPlan } from './run.ts'
 import { shrink } from './shrink.ts'
@@ -48,12 +48,11 @@ export function wholeNodeCheck(name: string, fullSeeds: number): Check {
   return { ...create('small'), run: (size, report, signal) => create(size).run(size, report, signal) }
 }
 
-function isCheap({ nodes, faults, isStrict }: Plan): boolean {
-  return (
-    nodes <= 4 &&
-    isStrict !== true &&
-    faults.every(({ durationMs, isFastForwarded }) => isFastForwarded || durationMs < 3 * MINUTE)
-  )
+function isCheap({ nodes, faults, isStrict, workload }: Plan): boolean {
+  const isLight = workload === 'messages' || workload === 'membership'
+  const isBrief = ({ kind, durationMs, isFastForwarded }: Fault): boolean =>
+    kind !== 'deploys' && durationMs < (isFastForwarded ? 40 * DAY : MINUTE)
+  return nodes <= (isLight ? 5 : 3) && isStrict !== true && faults.every(isBrief)
 }
 
 function reportShrunk(report: Report, { plan, failure }: Outcome): void {

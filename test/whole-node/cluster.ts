@@ -200,6 +200,8 @@ export class Cluster {
     const farClocks = Math.abs(errorMs) >= HORIZON_MS ? 1 : 0
     this.net.jumpClock(victim.node, errorMs)
     if (errorMs > 0) this.#interruptLease(victim.process)
+    for (const write of victim.process.holdings.keys())
+      if (write.mayExpireAt <= this.net.now + errorMs) victim.process.holdings.delete(write)
     victim.state.clockErrorMs = errorMs
     ledger.hadSkew = true
     const skew = { from: this.net.now, to: Number.POSITIVE_INFINITY }
