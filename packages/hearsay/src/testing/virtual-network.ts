@@ -367,7 +367,10 @@ export class VirtualNetwork {
    * const cancel = net.setTimeout(() => a.sendEvent('deploy'), 5000)
    */
   setTimeout(action: () => void, delayMs: number): () => void {
-    return this.#sim.after(delayMs, action)
+    // like a real timer, it keeps the caller's asynchronous context, which browsers do not have
+    const hooks = globalThis.process?.getBuiltinModule?.('async_hooks')
+    const scope = hooks && new hooks.AsyncResource('VirtualTimeout')
+    return this.#sim.after(delayMs, scope === undefined ? action : () => scope.runInAsyncScope(action))
   }
 
   /**

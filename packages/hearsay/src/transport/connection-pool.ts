@@ -200,12 +200,13 @@ export class ConnectionPool implements SessionPool {
     for (const due of [...this.#flushAfterCallback.splice(0), ...this.#flushNextTurn.splice(0)]) due.flush()
   }
 
-  /** Counts the envelopes among dropped messages. With a failure, all messages are reported as undeliverable. */
+  /** Counts and reports the envelopes among dropped messages. With a failure, all messages are reported, to every layer. */
   onUnsent(to: PeerId, messages: readonly Message[], code: string, failure: Failure | undefined): void {
     const { directory, unsent, host } = this.context
-    const count = messages.filter(isEnvelope).length
-    if (count > 0) unsent.count(code, count)
-    if (failure === undefined) return
+    const envelopes = messages.filter(isEnvelope)
+    if (failure === undefined)
+      return envelopes.forEach((message) => this.reject(to, message, code, 'the member is gone'))
+    if (envelopes.length > 0) unsent.count(code, envelopes.length)
     const isUnsupported = failure.isUnanswered && directory.instanceAt(to) === undefined
     if (isUnsupported) this.#unsupportedAt.set(host.network.book.describe(to), host.now())
     for (const message of messages) {

@@ -498,6 +498,34 @@ describe('a load that reads other entries', () => {
     expect(await net.settle(page(1))).toBe('new')
   })
 
+  it.each<[string, (cache: Cache) => Promise<void>]>([
+    ['key', (one) => one.invalidate('user:1')],
+    ['prefix', (one) => one.invalidatePrefix('user:')],
+    ['clear', (one) => one.clear()],
+  ])('is invalidated with a key that get() did not find (%s)', async (_, invalidate) => {
+    const { net, caches, users, source } = await nested()
+    const page = () => caches[1].wrap('page', () => users[1].get('user:1') ?? source.name)
+    await page()
+    source.name = 'new'
+    await net.advance(30_000)
+    expect(await page()).toBe('old')
+    await invalidate(users[0])
+    await net.advance(100)
+    expect(await page()).toBe('new')
+  })
+
+  it.each(['setTimeout', 'setInterval'] as const)('records a read in a callback of net.%s()', async (timer) => {
+    const { net, caches, users, source, user } = await nested()
+    const load = () =>
+      new Promise((resolve) => {
+        const cancel = net[timer](() => (cancel(), resolve(user(1))), 5)
+      })
+    await net.settle(caches[1].wrap('page', load))
+    source.name = 'new'
+    await users[1].invalidate('user:1')
+    expect(await net.settle(caches[1].wrap('page', load))).toBe('new')
+  })
+
   it('does not extend their staleness bound in a partition', async () => {
     const { net, nodes, users, source, user, page } = await nested()
     await user(1)

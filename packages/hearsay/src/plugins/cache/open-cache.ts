@@ -143,7 +143,12 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
   }
 
   get(key: string): T | undefined {
-    return this.#read(checkString('a key', key))?.value as T | undefined
+    const entry = this.#read(checkString('a key', key))
+    if (entry !== undefined) return entry.value as T
+    // the calling loader gets the value elsewhere, and the key's invalidation says that it has changed
+    const loadedAt = this.#owner.context.host.elapsed()
+    recordRead({ cache: this.control, key, tags: [], loadedAt, expiresAt: loadedAt + this.#ttlMs })
+    return undefined
   }
 
   async wrap<V extends T = T>(key: string, load: CacheLoader<V>, options: WrapOptions = {}): Promise<V> {

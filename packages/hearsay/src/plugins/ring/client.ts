@@ -10,6 +10,8 @@ import { checkKey, decode, encode, METHODS, REPLIES, writerFor } from './wire.ts
 
 /** The default timeout of every wait, as for `node.request()`. */
 export const DEFAULT_TIMEOUT_MS = 30_000
+/** Why a ring with `requireQuorum` waits. */
+export const NO_MAJORITY = 'this node does not reach a majority of the voters'
 const MIN_BACKOFF_MS = 10
 const MAX_BACKOFF_MS = 500
 /** The rpc errors after which the handler has certainly not run. */
@@ -22,9 +24,14 @@ const NOT_RUN: ReadonlySet<string> = new Set(['ERR_UNAVAILABLE', 'ERR_NO_SUCH_ME
 export class RingClient {
   readonly #ring: RingContext
   readonly #waiters: Waiters
+  readonly #isCutOff: () => boolean
 
-  /** @param waiters - Notified when the ownership changes. */
-  constructor(ring: RingContext, waiters: Waiters) {
+  /**
+   * @param waiters - Notified when the ownership changes.
+   * @param isCutOff - Whether requests must wait, because one that is written to a silent connection cannot be retried.
+   */
+  constructor(ring: RingContext, waiters: Waiters, isCutOff: () => boolean) {
+    this.#isCutOff = isCutOff
     this.#ring = ring
     this.#waiters = waiters
   }
@@ -70,8 +77,12 @@ export class RingClient {
     for (let backoffMs = MIN_BACKOFF_MS; host.now() < deadline; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
       const { placement } = ownership
       let member = placement.owner(shardOf(key))?.name
-      if (member === undefined && ownership.isReady) throw refusal(emptyRing(settings.name))
+      if (member === undefined && ownership.isReady) throw refusal(emptyRing(this.#ring))
       for (const tried: string[] = []; member !== undefined && member !== '' && !tried.includes(member); ) {
+        if (this.#isCutOff()) {
+          obstacle = NO_MAJORITY
+          break
+        }
         tried.push(member)
         let reply: Uint8Array
         try {
@@ -101,7 +112,8 @@ export class RingClient {
         member = decodeUtf8(reply, 1)
       }
       const limits = { signal, timeoutMs: Math.min(backoffMs, deadline - host.now()) }
-      await this.#waiters.wait(() => ownership.placement !== placement, limits)
+      const wasCutOff = this.#isCutOff()
+      await this.#waiters.wait(() => ownership.placement !== placement || this.#isCutOff() !== wasCutOff, limits)
     }
     throw fail('ERR_TIMEOUT', `was not served within ${timeoutMs} ms: ${obstacle}`)
   }
@@ -114,7 +126,9 @@ export class RingClient {
 }
 
 /** Returns the error for a ring without owners. */
-export function emptyRing(name: string): HearsayError {
-  const advice = 'open it on a member with a weight above 0 and matching tags, and await ring.ready()'
+export function emptyRing({ settings: { name }, hasQuorum }: RingContext): HearsayError {
+  const advice = hasQuorum()
+    ? 'open it on a member with a weight above 0 and matching tags, and await ring.ready()'
+    : 'this node has no quorum; await ring.ready(), and see node.findings() if that times out'
   return new HearsayError('ERR_EMPTY_RING', `no member owns keys in ring "${name}": ${advice}`)
 }

@@ -17,6 +17,8 @@ export interface RingContext {
   readonly call: RpcApi['request']
   /** Returns whether work is running in any ring of this node. */
   readonly isNodeBusy: () => boolean
+  /** Returns false if the ring requires a quorum, and the node has none. */
+  readonly hasQuorum: () => boolean
   /** Wraps every call that changes the ownership. */
   readonly run: <T>(action: () => T) => T
   /** Emits a warning about this ring. */

@@ -53,6 +53,43 @@ describe('ring: exclusive ownership', () => {
     },
   )
 
+  it('sends a request again that was still waiting for a connection when its owner was declared failed', async () => {
+    const { net, a, c } = await startThree()
+    const key = keyOwnedBy(a, 'c')
+    net.crash(c.node)
+    const requests: Promise<unknown>[] = []
+    for (let i = 0; i < 40; i++) {
+      await net.advance(100)
+      requests.push(a.ring.request(key).catch(({ code }) => code))
+    }
+    expect(new Set(await net.settle(Promise.all(requests)))).toEqual(new Set(requests.map((_, i) => i + 1)))
+  })
+
+  it('keeps the requests of a member without a lease, until it has a quorum again or knows no owner', async () => {
+    const { net, a, b, c } = await startThree()
+    const keys = [keyOwnedBy(a, 'a'), keyOwnedBy(a, 'c')]
+    const request = (): Promise<unknown>[] => keys.map((key) => c.ring.request(key).catch((error: unknown) => error))
+    const cutOff = async (): Promise<void> => {
+      net.partition([a.node, b.node], [c.node])
+      await net.until(() => !c.ring.owns(keys[1] as string), 3000, 100)
+    }
+    await cutOff()
+    const delayed = request()
+    await net.advance(500)
+    net.heal()
+    expect(await net.settle(Promise.all(delayed))).toEqual([1, 1])
+    await net.advance(20_000)
+
+    await cutOff()
+    const refused: Promise<unknown>[] = []
+    for (let i = 0; i < 25; i++) {
+      refused.push(...request())
+      await net.advance(1000)
+    }
+    for (const error of await net.settle(Promise.all(refused)))
+      expect(error).toMatchObject({ code: 'ERR_EMPTY_RING', message: expect.stringContaining('has no quorum') })
+  })
+
   it('does not report the success of a handler that was paused past its lease', async () => {
     const cluster = new CounterRing()
     const { net } = cluster

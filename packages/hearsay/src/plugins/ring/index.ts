@@ -161,6 +161,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
               hooks: new HookRunner(host, settings.handoffTimeoutMs, () => open.onHandoffProgress()),
               call,
               isNodeBusy,
+              hasQuorum,
               run,
               warn,
             },
@@ -168,7 +169,6 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
               node,
               isEligible: () =>
                 hasQuorum() && Object.entries(settings.tags).every(([tag, value]) => node.tags[tag] === value),
-              hasQuorum,
               sendLoad: (member, load) => run(() => mounted.layer.sendLoad(name, member, load)),
               nameOf: (peer) => nameOf(context, peer),
               updateLease,

@@ -12,7 +12,7 @@ import type { ByteReader } from '../../protocols/state/encoding/byte-reader.ts'
 import type { RequestOptions } from '../rpc/api.ts'
 import type { KeyHold, Ring, RingEvents, RingMember, RingRequestOptions, RingStats } from './api.ts'
 import { Balancer } from './balancer.ts'
-import { DEFAULT_TIMEOUT_MS, emptyRing, RingClient } from './client.ts'
+import { DEFAULT_TIMEOUT_MS, emptyRing, NO_MAJORITY, RingClient } from './client.ts'
 import type { RingContext } from './context.ts'
 import { HandoffReceiver } from './handoff-receiver.ts'
 import { HandoffSender } from './handoff-sender.ts'
@@ -31,8 +31,6 @@ export interface RingOwner {
   readonly node: BaseNode
   /** Returns whether the node's tags and quorum allow it to own keys. */
   isEligible(): boolean
-  /** Returns false if the ring requires a quorum, and the node has none. */
-  hasQuorum(): boolean
   sendLoad(member: string, load: number): void
   nameOf(peer: PeerId): string
   /** Called when {@link OpenRing.needsLease} may have changed. */
@@ -61,6 +59,8 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   #scan: { readonly placement: Placement; readonly steps: Iterator<void> } | undefined
   #isReadyDue = true
   #isProgressDue = false
+  /** A node that is still joining has no quorum either, but no reason to doubt its connections. */
+  #hadQuorum = false
   #isLeaving = false
   #isClosed = false
   #closing: Promise<{ unconfirmed: string[] }> | undefined
@@ -75,7 +75,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     this.#weight = weight
     this.#waiters = new Waiters(context.host)
     this.#sender = new HandoffSender(context, holds, () => this.onHandoffProgress())
-    this.#client = new RingClient(context, this.#waiters)
+    this.#client = new RingClient(context, this.#waiters, () => this.#hadQuorum && this.#lacksMajority())
     this.receiver = new HandoffReceiver(context, holds, this.#sender)
     this.server = new RingServer(context, holds, this.#sender, (shard) => this.balancer?.count(shard))
     this.balancer =
@@ -113,7 +113,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     this.#assertOpen()
     checkCount('count', count, 1)
     const owners = this.context.ownership.placement.owners(shardOf(checkString('a key', key)), count)
-    if (owners.length === 0) throw emptyRing(this.name)
+    if (owners.length === 0) throw emptyRing(this.context)
     return owners.map((owner) => this.#memberOf(owner))
   }
 
@@ -164,7 +164,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
       throw new HearsayError('ERR_BUSY', `too many requests wait for a handoff in ring "${this.name}"`)
     if (hold !== 'moved')
       throw new HearsayError('ERR_TIMEOUT', `key "${key}" of ring "${this.name}" did not arrive within ${timeoutMs} ms`)
-    if (!hasOwners()) throw emptyRing(this.name)
+    if (!hasOwners()) throw emptyRing(this.context)
     return undefined
   }
 
@@ -235,7 +235,8 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   }
 
   updateWeight(): void {
-    const { ownership, run } = this.context
+    const { ownership, run, hasQuorum } = this.context
+    this.#hadQuorum ||= hasQuorum()
     if (!this.#isClosed) run(() => ownership.setWeight(this.#owner.isEligible() && !this.#isLeaving ? this.#weight : 0))
     this.#waiters.notify() // the quorum may have changed
   }
@@ -255,8 +256,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
       const problem = shards === 0 ? 'has not confirmed a change' : `has not handed over ${shards} shard(s)`
       return `${this.#owner.nameOf(peer)} ${problem}`
     })
-    if (!this.#owner.hasQuorum() || (ownership.term === 0 && ownership.self.weight > 0))
-      waits.push('this node does not reach a majority of the voters')
+    if (this.#lacksMajority()) waits.push(NO_MAJORITY)
     return (
       waits.join(', ') || 'the node has not joined its cluster, or has not heard from every member that may hold keys'
     )
@@ -331,7 +331,12 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   }
 
   #isReady(): boolean {
-    return this.context.ownership.isReady && !this.#sender.isSendingOwnKey && this.#owner.hasQuorum()
+    return this.context.ownership.isReady && !this.#sender.isSendingOwnKey && this.context.hasQuorum()
+  }
+
+  #lacksMajority(): boolean {
+    const { ownership, hasQuorum } = this.context
+    return !hasQuorum() || (ownership.term === 0 && ownership.self.weight > 0)
   }
 
   /** The longer the list of held shards, the less often it is sent. */
@@ -374,7 +379,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
 
   #memberOf(owner: Candidate | undefined): Member {
     const member = owner && this.#owner.node.member(owner.name)
-    if (member === undefined) throw emptyRing(this.name)
+    if (member === undefined) throw emptyRing(this.context)
     return member
   }
 

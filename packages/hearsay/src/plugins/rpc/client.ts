@@ -28,14 +28,14 @@ interface PendingRequest {
 export class RpcClient {
   requests = 0
   failed = 0
-  readonly #context: Pick<PluginContext, 'node' | 'membership'>
+  readonly #context: Pick<PluginContext, 'node' | 'membership' | 'host'>
   readonly #mounted: MountedProtocol<RpcLayer, RpcEvent>
   readonly #outbox: Outbox
   readonly #pending = new Map<number, PendingRequest>()
   #lastId = 0
 
   constructor(
-    context: Pick<PluginContext, 'node' | 'membership'>,
+    context: Pick<PluginContext, 'node' | 'membership' | 'host'>,
     mounted: MountedProtocol<RpcLayer, RpcEvent>,
     outbox: Outbox,
   ) {
@@ -95,11 +95,15 @@ export class RpcClient {
    */
   onLost(peer: PeerId, reason: string, hasLeft: boolean): void {
     const code = hasLeft ? 'ERR_CLOSED' : 'ERR_MEMBER_LOST'
-    for (const request of [...this.#pending.values()].filter((other) => other.peer === peer)) {
-      const message = `${describe(request)} was interrupted: ${hasLeft ? 'this node has left' : reason}; it may or may not have run`
-      const wasWaiting = this.#outbox.withdraw(peer, request.message)
-      this.#fail(request, wasWaiting ? notSent(request, reason) : new HearsayError(code, message))
-    }
+    const problem = `was interrupted: ${hasLeft ? 'this node has left' : reason}; it may or may not have run`
+    const lost = [...this.#pending.values()].filter((request) => request.peer === peer)
+    if (lost.length === 0) return
+    for (const { message } of lost) if (this.#outbox.withdraw(peer, message)) this.onUnsent(message.id, reason)
+    // until the next turn, the transport reports the requests that it had not written
+    this.#context.host.defer(() => {
+      for (const request of lost.filter(({ message }) => this.#pending.has(message.id)))
+        this.#fail(request, new HearsayError(code, `${describe(request)} ${problem}`))
+    })
   }
 
   close(): void {

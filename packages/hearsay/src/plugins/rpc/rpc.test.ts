@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { decodeUtf8 } from '../../base/utf8.ts'
 import { type HearsayNode, HearsayError } from '../../index.ts'
 import { type VirtualNetwork, type VirtualNetworkOptions, virtualNetwork } from '../../testing/index.ts'
+import { WINDOW_BYTES } from '../../transport/frames.ts'
 import { RemoteError } from './index.ts'
 
 const MIB = 1024 * 1024
@@ -113,6 +114,26 @@ describe('rpc', () => {
     expect(await codeOf(net, a.request('b', 'echo'))).toBe('ERR_UNAVAILABLE') // the connection is refused
     await net.until(() => a.member('b')?.status === 'failed')
     expect(await codeOf(net, a.request('b', 'echo'))).toBe('ERR_UNAVAILABLE')
+  })
+
+  it('says that a request was not sent if the member fails during the dial', async () => {
+    const [net, a, b] = await pair()
+    net.cutPower(b)
+    await net.until(() => a.member('b')?.status === 'suspect')
+    const waiting = a.request('b', 'echo')
+    expect(await codeOf(net, waiting, 15_000)).toBe('ERR_UNAVAILABLE')
+  })
+
+  it('says that a request was not sent if it was still queued when the connection stalled', async () => {
+    const [net, a, b] = await pair()
+    await net.settle(a.request('b', 'echo'))
+    net.drop('tcp')
+    const requests = Array.from({ length: 100 }, () => a.request(b, 'echo', new Uint8Array(60_000)))
+    const codes = await net.settle(Promise.all(requests.map((request) => request.catch(({ code }) => code))))
+    const written = codes.filter((code) => code === 'ERR_MEMBER_LOST').length
+    expect(codes.slice(written)).toEqual(Array(100 - written).fill('ERR_UNAVAILABLE'))
+    expect(written).toBeGreaterThan(0)
+    expect(written).toBeLessThanOrEqual(Math.ceil(WINDOW_BYTES / 60_000))
   })
 
   it.each(['cutPower', 'pause', 'restart', 'close'] as const)('rejects before its timeout after %s', async (fault) => {
