@@ -46,10 +46,7 @@ export function seedCheck<Outcome extends RunOutcome>(property: SeedProperty<Out
 }
 
 /** Returns the seeds that a check runs at a size. */
-export function seedsFor(
-  size: CheckSize,
-  { seeds, isCheap }: Pick<SeedProperty<never>, 'seeds' | 'isCheap'>,
-): number[] {
+function seedsFor(size: CheckSize, { seeds, isCheap }: Pick<SeedProperty<never>, 'seeds' | 'isCheap'>): number[] {
   const found: number[] = []
   for (let seed = 1; found.length < seeds[size]; seed++)
     if (size === 'full' || isCheap?.(seed) !== false) found.push(seed)

@@ -114,8 +114,8 @@ class Run {
         )
         if (this.#violations.length > 0) return
       }
-      const hasTail = uses(this.#plan, 'messages') || uses(this.#plan, 'all state')
-      for (let ms = 0; hasTail && ms < TAIL_MS; ms += SECOND) {
+      const tailMs = uses(this.#plan, 'messages') || uses(this.#plan, 'all state') ? TAIL_MS : 0
+      for (let ms = 0; ms < tailMs; ms += SECOND) {
         for (const { state } of this.cluster.running) state.sellAll()
         await this.cluster.net.advance(SECOND)
       }

@@ -126,7 +126,7 @@ function* needlessDoubts(history: History): Iterable<string> {
       processes.some((each) => hadDiskFault(each, end.at, leave.at))
     for (const { kind, name: object, reason } of peer === undefined ? [] : leave.unconfirmed) {
       if (kind === 'store' && hadSkew) continue
-      if (object.endsWith('stock') && mayLackWitnesses(history, process, end.at, leave.at)) continue
+      if (object.endsWith('stock') && mayLackWitnesses(history, process, object, end.at, leave.at)) continue
       if (kind === 'quarantine' ? process.mayQuarantine : !TRANSFERABLE.includes(kind) && missedAny) continue
       yield `${name} left at ${seconds(end.at)} beside ${peer?.name}, and reported ${kind} "${object}" (${reason})`
     }
@@ -143,11 +143,17 @@ function* needlessDoubts(history: History): Iterable<string> {
 }
 
 /** A stock's reserve needs half of its witnesses, of which there are two or more. */
-function mayLackWitnesses({ processes, timeline }: History, process: Process, from: number, to: number): boolean {
+function mayLackWitnesses(
+  { processes, timeline }: History,
+  process: Process,
+  object: string,
+  from: number,
+  to: number,
+): boolean {
   const isLost = (other: Process): boolean =>
     other !== process &&
     (timeline.between(process, other, from, to).length > 0 ||
-      (timeline.haveMet(process, other) && other.end !== undefined && other.end.how !== 'leave' && other.end.at <= to))
+      (timeline.haveMet(process, other) && mayLose(other, object) && !runsUntil(other, to)))
   return processes.filter(isLost).length >= 2
 }
 

@@ -37,7 +37,7 @@ export async function shrinkScenario(
 }
 
 /** Like `shrink()` from `hearsay/sim`, for asynchronous runs. */
-export async function shrinkAsync(
+async function shrinkAsync(
   failing: ShrinkCase,
   options: Omit<ShrinkOptions, 'run'>,
   run: (candidate: ShrinkCase) => Promise<ShrinkRun>,
