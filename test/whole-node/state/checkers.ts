@@ -115,12 +115,12 @@ const TRANSFERABLE = ['store', 'crdt']
 
 /** With a peer that is ready and stays, `leave()` reports nothing, and a write for two replicas does not time out. */
 function* needlessDoubts(history: History): Iterable<string> {
-  const { processes, timeline, skews, plan } = history
+  const { processes, timeline, skews } = history
   for (const process of processes) {
     const { name, end, leave } = process
     if (end === undefined || leave === undefined) continue
     const peer = leave.readyPeers.find((each) => wasAvailable(history, process, each, end.at, leave.at))
-    const hadSkew = plan.isStrict === true && skews.some(({ from, to }) => from <= leave.at && to >= end.at)
+    const hadSkew = skews.some(({ from, to }) => from <= leave.at && to >= end.at)
     const missedAny =
       timeline.around(process, end.at, leave.at).length > 0 ||
       processes.some((each) => hadDiskFault(each, end.at, leave.at))
