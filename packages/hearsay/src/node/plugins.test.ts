@@ -126,7 +126,7 @@ describe('a plugin', () => {
     'cannot keep leave() pending after close() with a %s hook that hangs',
     async (phase) => {
       const net = virtualNetwork()
-      const stuck = plugin('stuck', (context) => context.hook(phase, () => new Promise<void>(() => {})))
+      const stuck = plugin('stuck', (context) => context.hook(phase as 'leave', () => new Promise<void>(() => {})))
       const node = await net.createNode({ plugins: [stuck] })
       const leaving = node.leave()
       await net.advance(100)
