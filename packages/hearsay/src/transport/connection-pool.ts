@@ -6,7 +6,7 @@ import type { RuntimeEvent } from '../core/event.ts'
 import type { Message } from '../core/message.ts'
 import { isEnvelope } from '../core/protocol.ts'
 import { WireError } from '../core/wire-error.ts'
-import type { Socket } from '../host/network.ts'
+import type { Socket, SocketListener } from '../host/network.ts'
 import { type Alive, SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
 import { Backpressure } from './backpressure.ts'
 import { Connection, type ConnectionListener, type Failure } from './connection.ts'
@@ -16,7 +16,7 @@ import { ResumableSocket } from './resumable-socket.ts'
 import { Router, type RouterListener } from './router.ts'
 import { type Hello, type PoolListener, Session, type SessionPool, TICKS_PER_TIMEOUT } from './session.ts'
 import { SocketBudget, type SocketLimits } from './socket-budget.ts'
-import { TUNNEL_PROTOCOL } from './tunnel-protocol.ts'
+import { readResumption, TUNNEL_PROTOCOL } from './tunnel-protocol.ts'
 
 /** The limit on inbound persistent connections, and therefore on the size of a cluster without UDP. */
 const MAX_INBOUND = 2048
@@ -62,7 +62,7 @@ export class ConnectionPool implements SessionPool {
     this.router = new Router(context, {
       send: (to, message, needsConnection) => listener.send(to, message, needsConnection),
       routeTo: (peer) => this.#sessions.get(peer)?.route,
-      accept: (host) => this.accept(undefined, host),
+      accept: (host) => this.#accept(host),
     })
     this.#codec = codec
     this.#handshakes = new SocketBudget(HANDSHAKE_LIMITS, () => context.host.now())
@@ -117,8 +117,13 @@ export class ConnectionPool implements SessionPool {
     session.testPath()
   }
 
-  /** Takes over an inbound socket whose first byte is the connection marker, or a tunnel. */
-  accept(tcp: Socket | undefined, host: string): ResumableSocket {
+  /** Takes over an inbound socket whose first chunk starts with the connection marker. */
+  accept(tcp: Socket, host: string, chunk: Uint8Array): SocketListener {
+    const resumption = readResumption(chunk)
+    return resumption === undefined ? this.#accept(host).useTcp(() => tcp) : this.router.resume(tcp, resumption)
+  }
+
+  #accept(host: string): ResumableSocket {
     const listener: ConnectionListener = {
       onHandshake: (message) => {
         if (message.length > 0) this.#rememberHandshake(message)
@@ -133,7 +138,6 @@ export class ConnectionPool implements SessionPool {
       { host },
       (next) => new ResumableSocket(this.router, next, false),
     )
-    if (tcp !== undefined) connection.socket.useTcp(tcp)
     this.#addPending(connection, this.context.unauthenticated)
     return connection.socket
   }

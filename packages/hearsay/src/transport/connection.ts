@@ -75,9 +75,8 @@ export interface ConnectionListener {
   onRecord?(connection: Connection, record: Uint8Array): void
   onDrain?(): void
   onAckDue?(): void
-  /** The connection has stalled and cannot move, but a new one can use this route. */
-  onRoute?(connection: Connection, route: Route): void
-  onDirectPath?(connection: Connection): void
+  /** The connection has stalled and cannot move, but a new one can use this route, or else the direct path. */
+  onRoute?(connection: Connection, route: Route | undefined): void
   /** An orderly close has begun, so no more records may be written. */
   onEnding?(connection: Connection): void
   /** The last event. Without a failure, each side has received all records of the other. */
@@ -236,16 +235,13 @@ export class Connection implements ResumableListener {
     this.listener.onAckDue?.()
   }
 
-  onRoute(route: Route): void {
+  onRoute(route: Route | undefined): void {
+    if (route === undefined) return this.listener.onRoute?.(this, route)
     if (this.socket.route !== undefined) return this.socket.moveTo(route)
     const hasSentToken = this.state !== 'preamble' && this.state !== 'handshake'
     if (!this.socket.canMove || !hasSentToken) return this.listener.onRoute?.(this, route)
     this.#fallbackRoute = route
     this.socket.moveTo(route)
-  }
-
-  onDirectPath(): void {
-    this.listener.onDirectPath?.(this)
   }
 
   onEnd(): void {

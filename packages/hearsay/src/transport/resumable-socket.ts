@@ -2,7 +2,16 @@ import { Fifo } from '../base/fifo.ts'
 import type { PeerId } from '../core/env.ts'
 import type { Host } from '../host/host.ts'
 import type { Socket, SocketError, SocketListener } from '../host/network.ts'
-import { MAX_SEGMENT_BYTES, type Route, type Segment, TUNNEL_TAGS, type TunnelMessage } from './tunnel-protocol.ts'
+import {
+  MAX_SEGMENT_BYTES,
+  RESUMPTION_BYTES,
+  readResumption,
+  writeResumption,
+  type Route,
+  type Segment,
+  TUNNEL_TAGS,
+  type TunnelMessage,
+} from './tunnel-protocol.ts'
 
 /** An acknowledgment travels with other records, at most this often. */
 const ACK_INTERVAL_MS = 500
@@ -11,8 +20,8 @@ const ACK_INTERVAL_BYTES = 65_536
 const ACK_DELAY_MS = 1250
 /** How long each kind of path may make no progress before it counts as stalled. */
 const STALL_MS = { dial: 250, direct: 1750, tunnel: 1000 }
-/** How long the error of a dial waits for a relay. A refusal usually means that the process has exited. */
-const DIAL_ERROR_MS = { refused: 250, other: 1000 }
+/** How long the error of a TCP socket waits for a relay. A refusal usually means that the process has exited. */
+const FAILURE_DELAY_MS = { refused: 250, other: 1000 }
 /** The limit on a tunnel's unacknowledged bytes, and thereby on what one connection costs a relay per direction. */
 const MAX_WINDOW_BYTES = 256 * 1024
 /** More than TCP's buffers hold. A connection whose peer acknowledges too little can no longer move. */
@@ -20,15 +29,14 @@ const MAX_RETAINED_BYTES = 16 * 2 ** 20
 
 const NO_BYTES = new Uint8Array(0)
 const RESET: SocketError = { message: 'the peer has reset the relayed connection', refused: false }
+const NOT_RESUMED: SocketError = { message: 'the peer did not resume the connection', refused: false }
 
 /** Receives the events of a {@link ResumableSocket}. */
 export interface ResumableListener extends SocketListener {
   /** The peer is waiting for the result of {@link ResumableSocket.takeAck}. */
   onAckDue(): void
-  /** The socket has stalled, and a route to the peer has been found. */
-  onRoute(route: Route): void
-  /** The socket is a tunnel, and the direct path works again. */
-  onDirectPath(): void
+  /** The socket has stalled, and a route to the peer has been found. Without a route, the direct path works again. */
+  onRoute(route: Route | undefined): void
 }
 
 /** The services that a socket gets from the router of its node. */
@@ -39,16 +47,16 @@ export interface SocketRouter {
   /** Has {@link ResumableSocket.tick} called until it returns false. */
   watch(socket: ResumableSocket): void
   /** Starts a search for a route at once. Returns false if there cannot be one. */
-  onDialFailed(socket: ResumableSocket): boolean
+  onFailure(socket: ResumableSocket): boolean
   remove(socket: ResumableSocket): void
 }
 
 /**
- * A byte stream that can move from its TCP socket to a tunnel through other members, and between tunnels, without losing
+ * A byte stream that can move from its TCP socket to a tunnel through other members, between tunnels and back, without losing
  * or repeating a byte. It keeps what it has written until the peer acknowledges it, and sends that again after a move.
  * The connection above it, with its encryption, continues unchanged.
  */
-export class ResumableSocket implements Socket, SocketListener {
+export class ResumableSocket implements Socket {
   /** The random id that both ends know, or 0 if the peer cannot use tunnels. */
   token = 0
   peer: PeerId | undefined
@@ -58,8 +66,10 @@ export class ResumableSocket implements Socket, SocketListener {
   readonly #router: SocketRouter
   readonly #isDialer: boolean
   #tcp: Socket | undefined
+  /** The listener of the TCP socket that is in use. The events of any other are ignored. */
+  #tcpListener: SocketListener | undefined
   #state: 'dialing' | 'open' | 'closed'
-  #dialError: { readonly error: SocketError; readonly dueAt: number } | undefined
+  #failure: { readonly error: SocketError; readonly dueAt: number } | undefined
   #epoch = 0
   /** The unacknowledged bytes. Those in `#unsent` follow the others, and wait for room in the tunnel's window. */
   #inFlight = new Fifo<Uint8Array>()
@@ -83,6 +93,9 @@ export class ResumableSocket implements Socket, SocketListener {
   #reportedAt = Number.NEGATIVE_INFINITY
   #ackDueAt = Number.POSITIVE_INFINITY
   readonly #inbox = new Fifo<Uint8Array | 'end'>()
+  /** On a new TCP socket: whether the peer's header is due, and how many of the bytes after it have been read before. */
+  #isResuming = false
+  #repeatedBytes = 0
   #hasPeerEnded = false
   #isPaused = false
   #isReadScheduled = false
@@ -100,18 +113,64 @@ export class ResumableSocket implements Socket, SocketListener {
     return this.#isRetaining
   }
 
-  /** Whether the dial has failed, and only waits for a relay. */
-  get hasDialFailed(): boolean {
-    return this.#dialError !== undefined
+  /** Whether the TCP socket has failed, and its error only waits for a relay. */
+  get hasFailed(): boolean {
+    return this.#failure !== undefined && this.route === undefined
   }
 
-  useTcp(tcp: Socket): void {
-    this.#tcp = tcp
+  /** Whether the peer has answered, and therefore knows the socket. */
+  get isKnownToPeer(): boolean {
+    return this.#received > 0
+  }
+
+  /** Uses a TCP socket, and returns the listener for its events. */
+  useTcp(open: (listener: SocketListener) => Socket): SocketListener {
+    const isCurrent = (): boolean => this.#tcpListener === listener
+    const listener: SocketListener = {
+      onConnect: () => isCurrent() && this.#onConnect(),
+      onData: (chunk) => isCurrent() && this.#onData(chunk),
+      onDrain: () => isCurrent() && this.listener.onDrain(),
+      onEnd: () => isCurrent() && this.#onEnd(),
+      onClose: (error) => isCurrent() && this.#onClose(error),
+    }
+    this.#tcpListener = listener
+    this.#tcp?.destroy()
+    this.#tcp = open(listener)
+    return listener
+  }
+
+  /**
+   * Continues the stream on a new TCP socket. Returns its listener, unless this end has made a later choice.
+   * @param epoch - The peer's epoch, if it has opened the socket.
+   */
+  moveToTcp(tcp: Socket, epoch: number = this.#nextEpoch): SocketListener | undefined {
+    if (epoch <= this.#epoch || !this.#isRetaining) return undefined
+    const listener = this.useTcp(() => tcp)
+    this.#epoch = epoch
+    this.route = undefined
+    this.#hasPeerEnded &&= this.#inbox.length === 0
+    this.#inbox.clear()
+    this.#received = this.#read
+    this.#isResuming = true
+    this.#progressAt = this.#router.host.now()
+    this.expectAck()
+    tcp.write(writeResumption({ token: this.token, epoch, offset: this.#acked, ack: this.#read }))
+    while (this.#unsent.length > 0) this.#inFlight.push(this.#unsent.shift() as Uint8Array)
+    for (const chunk of this.#inFlight) tcp.write(chunk)
+    if (this.#isEnded) tcp.end()
+    if (this.#isPaused) tcp.pause()
+    this.#router.host.defer(() => listener.onDrain())
+    return listener
+  }
+
+  /** Reports the error of the TCP socket without waiting any longer. */
+  fail(): void {
+    this.#close(this.#failure?.error)
   }
 
   /** Continues the stream through a tunnel. The TCP socket stays open until the peer has moved too, or it would see an error. */
   moveTo(route: Route): void {
-    this.#epoch += this.#epoch % 2 === Number(this.#isDialer) ? 2 : 1 // the ends never choose the same epoch
+    this.#epoch = this.#nextEpoch
     this.#useRoute(route)
     if (this.#state !== 'dialing') return this.#transmit()
     this.#state = 'open'
@@ -164,26 +223,26 @@ export class ResumableSocket implements Socket, SocketListener {
 
   isStalled(now: number): boolean {
     const path = this.route === undefined ? (this.#state === 'dialing' ? 'dial' : 'direct') : 'tunnel'
-    return this.hasDialFailed || (this.#isAwaiting && now - this.#progressAt >= STALL_MS[path])
+    return this.hasFailed || (this.#isAwaiting && now - this.#progressAt >= STALL_MS[path])
   }
 
   /** Checks the deadlines. Returns whether there are any left. */
   tick(now: number): boolean {
-    if (this.#dialError !== undefined && now >= this.#dialError.dueAt) this.#close(this.#dialError.error)
+    if (this.hasFailed && now >= (this.#failure?.dueAt ?? 0)) this.fail()
     else if (now >= this.#ackDueAt) this.listener.onAckDue()
     if (this.#state === 'closed') return false
-    if (this.route !== undefined || this.#isAwaiting || Number.isFinite(this.#ackDueAt)) return true
+    if (this.route !== undefined || this.hasFailed || this.#isAwaiting || Number.isFinite(this.#ackDueAt)) return true
     // the last few bytes can stay for long, and are views of large shared buffers
     if (this.#inFlight.length > 0) this.#inFlight.push(take(this.#inFlight, Number.POSITIVE_INFINITY).slice())
     return false
   }
 
   onSegment({ route, epoch, offset, ack, isLast, bytes }: Segment): void {
-    if (!this.#isRetaining) return
+    if (!this.#isRetaining || (this.route === undefined && epoch <= this.#epoch)) return
     this.#tcp?.destroy()
     this.#tcp = undefined
     this.#acknowledge(ack)
-    if (epoch > this.#epoch || this.route === undefined) {
+    if (epoch > this.#epoch) {
       this.#epoch = epoch
       this.#useRoute(route.toReversed())
     }
@@ -202,7 +261,9 @@ export class ResumableSocket implements Socket, SocketListener {
   /** The peer has closed its end of the tunnel. What it sent before is still read. */
   onReset(): void {
     if (this.route === undefined) return
-    this.#router.host.defer(() => this.#close(this.#acked < this.#written - Number(this.#isEnded) ? RESET : undefined))
+    this.#router.host.defer(() => {
+      if (this.route !== undefined) this.#close(this.#acked < this.#written - Number(this.#isEnded) ? RESET : undefined)
+    })
   }
 
   // Socket implementation
@@ -247,42 +308,54 @@ export class ResumableSocket implements Socket, SocketListener {
     if (this.route !== undefined) this.#scheduleRead()
   }
 
-  // SocketListener implementation, for the TCP socket. Its events no longer count after a move.
-
-  onConnect(): void {
-    if (this.#state !== 'dialing') return
+  #onConnect(): void {
     this.#state = 'open'
     this.#progressAt = this.#router.host.now()
     this.listener.onConnect()
   }
 
-  onData(chunk: Uint8Array): void {
-    if (this.route !== undefined) return
-    this.#received = this.#read += chunk.length
-    this.listener.onData(chunk)
+  #onData(chunk: Uint8Array): void {
+    if (this.#isResuming) return this.#onResumed(chunk)
+    const repeated = Math.min(this.#repeatedBytes, chunk.length)
+    this.#repeatedBytes -= repeated
+    this.#received = this.#read += chunk.length - repeated
+    if (repeated < chunk.length) this.listener.onData(repeated === 0 ? chunk : chunk.subarray(repeated))
   }
 
-  onDrain(): void {
-    if (this.route === undefined) this.listener.onDrain()
+  #onResumed(chunk: Uint8Array): void {
+    const header = readResumption(chunk)
+    if (header === undefined || header.offset > this.#received) return this.#close(NOT_RESUMED)
+    this.#isResuming = false
+    this.#failure = undefined
+    this.#repeatedBytes = this.#received - header.offset
+    this.#acknowledge(header.ack)
+    this.oweAck()
+    this.#onData(chunk.subarray(RESUMPTION_BYTES))
   }
 
-  onEnd(): void {
-    if (this.route !== undefined) return
+  #onEnd(): void {
+    if (this.#isResuming) return this.#close(NOT_RESUMED)
+    if (this.#hasPeerEnded) return
     this.#hasPeerEnded = true
     this.#received = ++this.#read
     this.listener.onEnd()
   }
 
-  onClose(error?: SocketError): void {
-    if (this.route !== undefined || this.#state === 'closed') return
-    if (this.#state !== 'dialing' || error === undefined) return this.#close(error)
-    const dueAt = this.#router.host.now() + DIAL_ERROR_MS[error.refused ? 'refused' : 'other']
-    this.#dialError = { error, dueAt }
-    if (!this.#router.onDialFailed(this)) this.#close(error)
+  /** A firewall can refuse or reset a connection while another member still reaches the peer. */
+  #onClose(error: SocketError | undefined): void {
+    if (error === undefined || this.#hasPeerEnded || !this.#isRetaining) return this.#close(error)
+    const dueAt = this.#router.host.now() + FAILURE_DELAY_MS[error.refused ? 'refused' : 'other']
+    this.#failure ??= { error, dueAt }
+    if (!this.#router.onFailure(this)) this.#close(error)
   }
 
   get #isAwaiting(): boolean {
-    return this.#acked < (this.route === undefined ? this.#awaited : this.#transmitted)
+    return this.#isResuming || this.#acked < (this.route === undefined ? this.#awaited : this.#transmitted)
+  }
+
+  /** The dialer's epochs are odd and the acceptor's even, so that one of two simultaneous choices wins. */
+  get #nextEpoch(): number {
+    return this.#epoch + (this.#epoch % 2 === Number(this.#isDialer) ? 2 : 1)
   }
 
   /** Starts again from the last acknowledged byte, slowly, in case the old route was merely congested. */
@@ -296,6 +369,8 @@ export class ResumableSocket implements Socket, SocketListener {
     this.#needsDrain = true
     this.#owesSegment = this.#state === 'open'
     this.route = route
+    this.#tcpListener = this.#failure = undefined
+    this.#isResuming = false
     this.#router.watch(this)
     this.#scheduleRead()
   }
@@ -336,6 +411,7 @@ export class ResumableSocket implements Socket, SocketListener {
     this.#isReadScheduled = true
     this.#router.host.defer(() => {
       this.#isReadScheduled = false
+      if (this.route === undefined) return
       this.#readInbox()
       this.#transmit()
       if (this.#isEnded && this.#acked === this.#written && this.#hasPeerEnded && this.#inbox.length === 0)
@@ -364,6 +440,7 @@ export class ResumableSocket implements Socket, SocketListener {
 
   #release(): void {
     this.#state = 'closed'
+    this.#tcpListener = undefined
     this.#tcp?.destroy()
     this.#router.remove(this)
   }

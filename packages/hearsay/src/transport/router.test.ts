@@ -129,6 +129,30 @@ describe('a connection over a broken link', () => {
     },
   )
 
+  it.each([0, 500, 1000, 1900])(
+    'loses nothing if the only relay crashes %i ms after the link has recovered',
+    async (ms) => {
+      const { net, a, b, others, exchange, hasAllArrived, expectNoLoss } = await cluster(3)
+      const heal = net.partition([a], [b])
+      await exchange(5000)
+      heal()
+      await exchange(ms)
+      net.crash(others[0])
+      await exchange(1000)
+      await net.until(hasAllArrived, 2500, 10)
+      await expectNoLoss()
+    },
+  )
+
+  it('loses nothing if a firewall resets the connection as it starts to block the link', async () => {
+    const { net, a, b, exchange, expectNoLoss } = await cluster(3)
+    await exchange(1000)
+    net.resetConnections(a)
+    net.partition([a], [b])
+    await exchange(4000)
+    await expectNoLoss()
+  })
+
   it('carries large messages over a slow link and repeats little of them', async () => {
     const { net, a, b, others, exchange, expectNoLoss } = await cluster(3, { bandwidth: { bytesPerSecond: 200_000 } })
     net.partition([a], [b])

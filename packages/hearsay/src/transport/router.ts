@@ -6,7 +6,14 @@ import type { TransportContext } from './context.ts'
 import { dial } from './dial.ts'
 import type { Finding } from './ports.ts'
 import { type ResumableListener, ResumableSocket, type SocketRouter } from './resumable-socket.ts'
-import { MAX_ROUTE_LENGTH, type Route, TUNNEL_PROTOCOL, TUNNEL_TAGS, type TunnelMessage } from './tunnel-protocol.ts'
+import {
+  MAX_ROUTE_LENGTH,
+  type Resumption,
+  type Route,
+  TUNNEL_PROTOCOL,
+  TUNNEL_TAGS,
+  type TunnelMessage,
+} from './tunnel-protocol.ts'
 
 const TICK_MS = 250
 /** How often a new TCP connection tests the direct path of a socket that is stalled or relayed. */
@@ -20,6 +27,7 @@ const MAX_PROBES_PER_TICK = 32
 /** The first rounds are a tick apart, and later ones this long. */
 const SLOW_ROUNDS = { after: 4, intervalMs: 1000 }
 
+const IGNORE: SocketListener = { onConnect() {}, onData() {}, onDrain() {}, onEnd() {}, onClose() {} }
 const ADVICE = 'check the firewalls and routes between them; the direct connection returns by itself'
 
 /** A member whose connection passes through other members, because the direct path is broken. */
@@ -99,7 +107,7 @@ export class Router implements SocketRouter {
   connect(peer: PeerId, listener: ResumableListener, route: Route | undefined): ResumableSocket {
     const socket = new ResumableSocket(this, listener, true)
     this.identify(socket, peer, this.#speaks(peer) ? this.#randomId() : 0)
-    if (route === undefined) socket.useTcp(dial(this.host, peer, socket))
+    if (route === undefined) socket.useTcp((next) => dial(this.host, peer, next))
     else socket.moveTo(route)
     socket.expectAck(Number.POSITIVE_INFINITY) // until the handshake is complete
     return socket
@@ -111,6 +119,16 @@ export class Router implements SocketRouter {
     if (token === 0 || socket.token !== 0 || this.#sockets.has(token)) return socket.stopRetaining()
     socket.token = token
     this.#sockets.set(token, socket)
+  }
+
+  /** Handles a TCP socket with which the peer returns to the direct path. Returns the socket's listener. */
+  resume(tcp: Socket, { token, epoch }: Resumption): SocketListener {
+    const socket = this.#sockets.get(token)
+    const listener = socket?.moveToTcp(tcp, epoch)
+    if (socket !== undefined && listener !== undefined) this.#endSearch(socket)
+    else if (socket === undefined) tcp.destroy()
+    else this.host.schedule(CHECK_INTERVAL_MS, () => tcp.destroy()) // the peer is about to follow this end's choice
+    return listener ?? IGNORE
   }
 
   onMessage(from: PeerId, message: TunnelMessage): void {
@@ -143,8 +161,10 @@ export class Router implements SocketRouter {
     if (!this.isClosed) this.#cancelTick ??= this.host.schedule(TICK_MS, () => this.#tick())
   }
 
-  onDialFailed(socket: ResumableSocket): boolean {
+  onFailure(socket: ResumableSocket): boolean {
     if (socket.token === 0 || this.isClosed || this.#context.directory.peers(TUNNEL_PROTOCOL).length < 2) return false
+    this.watch(socket)
+    this.#endSearch(socket)
     this.#examine(socket, this.host.now())
     return true
   }
@@ -229,19 +249,26 @@ export class Router implements SocketRouter {
       search.isBroken = true
       search.passedChecks = 0
     }
-    if (!socket.hasDialFailed && now - search.checkedAt >= CHECK_INTERVAL_MS) this.#check(socket, peer, search)
+    if ((socket.isKnownToPeer || !socket.hasFailed) && now - search.checkedAt >= CHECK_INTERVAL_MS)
+      this.#check(socket, peer, search)
     if (!socket.isStalled(now)) search.round = search.nextRoundAt = 0
-    else if (search.isBroken || socket.hasDialFailed || route !== undefined) this.#probe(socket, peer, search, now)
+    else if (search.isBroken || socket.hasFailed || route !== undefined) this.#probe(socket, peer, search, now)
   }
 
   #check(socket: ResumableSocket, peer: PeerId, search: Search): void {
     const onConnect = (): void => {
       if (search.check !== check) return
-      check.end()
       search.isCheckPending = false
-      if (++search.passedChecks >= CHECKS_TO_RETURN && socket.route !== undefined) socket.listener.onDirectPath()
+      const isDue = ++search.passedChecks >= CHECKS_TO_RETURN || socket.isStalled(this.host.now())
+      if (socket.hasFailed) socket.fail()
+      else if (socket.route === undefined || !isDue) check.end()
+      else if (!socket.isKnownToPeer) socket.listener.onRoute(undefined)
+      else {
+        this.#searches.delete(socket)
+        Object.assign(listener, socket.moveToTcp(check))
+      }
     }
-    const listener: SocketListener = { onConnect, onData() {}, onDrain() {}, onEnd() {}, onClose() {} }
+    const listener: SocketListener = { ...IGNORE, onConnect }
     search.check?.destroy()
     const check = this.host.network.connect(peer, listener)
     Object.assign(search, { check, checkedAt: this.host.now(), isCheckPending: true })

@@ -96,8 +96,9 @@ export class Session implements ConnectionListener, Recipient {
   #isClosed = false
   /** Whether the peer uses a connection that it dialed in place of datagrams. */
   #isFallback = false
+  #wasRelayed = false
   /** The next dial, if it is due even without a message to send. */
-  #nextDial: { readonly route?: Route } | undefined
+  #nextDial: { readonly route?: Route | undefined } | undefined
   #isFlushScheduled = false
   #flushedAt = Number.NEGATIVE_INFINITY
   #bytesSinceFlush = 0
@@ -285,7 +286,8 @@ export class Session implements ConnectionListener, Recipient {
       connection.pause()
     }
     if (connection !== this.#current) return
-    if (connection.socket.route !== undefined && !this.#isFallback) this.#setFallback(true)
+    const isRelayed = connection.socket.route !== undefined
+    if (isRelayed !== this.#wasRelayed) this.#setFallback((this.#wasRelayed = isRelayed))
     this.#bytesSinceFlush += bytes.length
     // on a slow link, a ping would take too long to get here
     if (this.#bytesSinceFlush >= PROGRESS_BYTES && host.now() - this.#flushedAt > backpressure.checkMs) this.#pong()
@@ -305,16 +307,9 @@ export class Session implements ConnectionListener, Recipient {
     this.onCreditDue()
   }
 
-  onRoute(connection: Connection, route: Route): void {
+  onRoute(connection: Connection, route: Route | undefined): void {
     this.#nextDial = { route }
-    connection.destroy('the direct path is broken')
-  }
-
-  /** The end that has found the direct path dials, because a firewall may still block dials in the other direction. */
-  onDirectPath(connection: Connection): void {
-    if (connection !== this.#current) return
-    this.#nextDial = {}
-    connection.end()
+    connection.destroy('its path is broken')
   }
 
   onEnding(connection: Connection): void {
@@ -470,6 +465,7 @@ export class Session implements ConnectionListener, Recipient {
     for (const older of this.#connections.slice(0, this.#connections.indexOf(connection)))
       older.destroy('the peer has opened a new connection')
     this.#current = connection
+    this.#wasRelayed = false
     this.#nextDial = undefined
     this.#stalledTicks = this.#sending?.isEmpty === false ? 0 : -1
     this.#idleTicks = 0
@@ -492,7 +488,7 @@ export class Session implements ConnectionListener, Recipient {
     if (this.#connections.length === 0 && isNeeded) this.#dial(this.#nextDial ?? {})
   }
 
-  #dial({ route }: { readonly route?: Route }): void {
+  #dial({ route }: { readonly route?: Route | undefined }): void {
     const { context, router } = this.#pool
     const { peer } = this
     const key = context.peerKeys.get(peer) ?? context.keyring?.keys[0]

@@ -30,7 +30,7 @@ export interface StreamListener {
   /** A TCP ping has failed to connect, or is slow to. */
   onUnreachable(peer: PeerId): void
   /** A peer opened a persistent connection. Returns the socket's new listener. */
-  onConnection(socket: Socket, host: string): SocketListener
+  onConnection(socket: Socket, host: string, firstChunk: Uint8Array): SocketListener
 }
 
 /** An inbound stream. */
@@ -107,7 +107,7 @@ export class StreamExchanges {
         if (inbound.reader === undefined) return
         if (slot.bytes > 0 || chunk[0] !== CONNECTION_MARKER) return this.#onRequestData(inbound, inbound.reader, chunk)
         this.#forget(inbound)
-        forwarder.target = this.#listener.onConnection(socket, remoteHost)
+        forwarder.target = this.#listener.onConnection(socket, remoteHost, chunk)
         forwarder.onData(chunk)
       },
       onEnd: () => {

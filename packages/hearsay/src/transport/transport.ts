@@ -170,7 +170,7 @@ export class NodeTransport {
       onUndeliverable: (to, message, { message: reason, refused }) =>
         listener.onEvent({ type: 'undeliverable', to, message, reason, refused }),
       onUnreachable: (peer) => this.#pool.testPath(peer),
-      onConnection: (socket, remoteHost) => this.#pool.accept(socket, remoteHost),
+      onConnection: (socket, remoteHost, chunk) => this.#pool.accept(socket, remoteHost, chunk),
     })
   }
 

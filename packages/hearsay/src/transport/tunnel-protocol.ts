@@ -51,6 +51,30 @@ interface Reset {
 /** A message of {@link TUNNEL_PROTOCOL}. */
 export type TunnelMessage = Probe | Segment | Reset
 
+/** Precedes the stream in each direction of a TCP socket to which a connection returns. */
+export type Resumption = Pick<Segment, 'token' | 'epoch' | 'offset' | 'ack'>
+
+/** The connection marker, a zero in place of the wire version, and four doubles. */
+export const RESUMPTION_BYTES = 34
+const RESUMPTION_MARKER = 0x6800
+
+/** Encodes a {@link Resumption}. */
+export function writeResumption({ token, epoch, offset, ack }: Resumption): Uint8Array {
+  const view = new DataView(new ArrayBuffer(RESUMPTION_BYTES))
+  view.setUint16(0, RESUMPTION_MARKER)
+  for (const [i, value] of [token, epoch, offset, ack].entries()) view.setFloat64(2 + 8 * i, value)
+  return new Uint8Array(view.buffer)
+}
+
+/** Decodes the {@link Resumption} at the start of a socket's first chunk, if there is a valid one. */
+export function readResumption(chunk: Uint8Array): Resumption | undefined {
+  const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.length)
+  if (chunk.length < RESUMPTION_BYTES || view.getUint16(0) !== RESUMPTION_MARKER) return undefined
+  const values = [2, 10, 18, 26].map((at) => view.getFloat64(at))
+  const [token = 0, epoch = 0, offset = 0, ack = 0] = values
+  return values.every((n) => Number.isInteger(n) && n >= 0 && n < 2 ** 52) ? { token, epoch, offset, ack } : undefined
+}
+
 const route = list(PEER, MAX_ROUTE_LENGTH)
 const probe = record<Omit<Probe, 'tag'>>({ route, nonce: UINT, round: UINT })
 
