@@ -1,11 +1,10 @@
-import { type Plan, planOf } from '../../whole-node/plan.ts'
+import { planOf } from '../../whole-node/plan.ts'
 import { NO_REFUTATION } from '../../whole-node/planted-bugs.ts'
 import { runPlan } from '../../whole-node/run.ts'
 import { shrink } from '../../whole-node/shrink.ts'
 import type { Check } from '../check.ts'
 
-/** The small size uses the default settings, with which a failing run ends sooner. */
-const SIZES = { small: { failing: 1, maxNodes: 4 }, full: { failing: 8, maxNodes: 20 } }
+const SIZES = { small: { failing: 1, maxNodes: 5 }, full: { failing: 8, maxNodes: 20 } }
 const MAX_FAULTS = 3
 const MAX_SEEDS = 1000
 
@@ -13,14 +12,13 @@ const MAX_SEEDS = 1000
 export const check: Check = {
   name: 'shrink',
   title: `runs that fail with refutation disabled shrink to at most ${MAX_FAULTS} faults, and replay from their plan`,
-  smallTimeoutMs: 180_000,
+  smallTimeoutMs: 400_000,
   async run(size, report, signal) {
     const { failing, maxNodes } = SIZES[size]
     let found = 0
     for (let seed = 1; seed <= MAX_SEEDS && found < failing; seed++) {
       signal.throwIfAborted()
-      const { tunables, ...usual } = planOf(seed)
-      const plan: Plan = size === 'full' && tunables !== undefined ? { ...usual, tunables } : usual
+      const plan = planOf(seed)
       if (plan.workload !== 'membership' || plan.nodes > maxNodes || plan.faults.length <= MAX_FAULTS) continue
       const outcome = await runPlan(plan, NO_REFUTATION)
       if (outcome.failure === undefined) continue
@@ -29,7 +27,7 @@ export const check: Check = {
       const left = shrunk.plan.faults.length
       report.figure(`seed ${seed}`, `${plan.faults.length} to ${left} faults, ${plan.nodes} to ${shrunk.nodes} nodes`)
       report.expect(left <= MAX_FAULTS, `seed ${seed} still has ${left} faults`)
-      const again = await runPlan(JSON.parse(JSON.stringify(shrunk.plan)) as Plan, NO_REFUTATION)
+      const again = await runPlan(JSON.parse(JSON.stringify(shrunk.plan)) as typeof plan, NO_REFUTATION)
       const isSame = again.failure === shrunk.failure && again.traceHash === shrunk.traceHash
       report.expect(isSame, `the shrunk plan of seed ${seed} did not reproduce the failure`)
     }

@@ -3,8 +3,11 @@ import type { Escrow } from '../../protocols/state/crdt/escrow.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { strandedFinding } from './value-reports.ts'
 
-/** Rights must be stranded in two checks in a row, which gives a running replica time to refute that it has stopped. */
-const CHECK_INTERVAL_MS = 1000
+/**
+ * Rights must be stranded in two checks in a row. That gives a running replica time to refute that it has stopped, and the
+ * last deltas of a handover time to arrive.
+ */
+const CHECK_INTERVAL_MS = 5000
 
 /** Reports the stranded rights of an escrow counter. */
 export class StrandedMonitor {
