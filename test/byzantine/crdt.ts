@@ -39,7 +39,11 @@ export function crdtForger(): Plugin<CrdtForger> {
     replacesDefault: true,
     setup(context) {
       const { trust: signatures, settings } = context
-      const tree = mountTree(context, { ...PLUMTREE_PROTOCOL, id: 13, name: 'values_tree' }, { rebuilds: 'once-used' })
+      const tree = mountTree(
+        context,
+        { ...PLUMTREE_PROTOCOL, id: 13, name: 'values_tree', version: 2 },
+        { rebuilds: 'once-used' },
+      )
       const { env, peers } = context.mount(VALUES_PROTOCOL, withoutValues).layer
       const overheardCrdt: Uint8Array[] = []
       tree.on('delivered', ({ payload }) => {

@@ -130,6 +130,6 @@ it('keeps the gossip queues within their limits, and keeps probing, while 20,000
   }
   expect(peak).toEqual({ members: 1024, intents: 4096, events: 4096 })
   const { probes, failedProbes } = node.stats()
-  expect(probes - before.probes).toBeGreaterThanOrEqual(4)
+  expect(probes - before.probes).toBe(5)
   expect([failedProbes, peer.stats().failedProbes, peer.member('a')?.status]).toEqual([0, 0, 'alive'])
 })

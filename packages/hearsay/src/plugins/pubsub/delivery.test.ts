@@ -715,6 +715,21 @@ describe('topic.ready()', () => {
     await net.settle(topic.ready(), 3000)
   })
 
+  it('does not time out early because a member joins just as all others have responded', async () => {
+    for (let seed = 1; seed <= 40; seed++) {
+      const net = virtualNetwork({ seed })
+      const start = async (name: string, join: string[]) => {
+        const node = await net.createNode({ name, join })
+        return node.topic('t').on('message', () => {})
+      }
+      const topics = [await start('a', []), await start('b', ['a']), await start('c', ['a'])]
+      await net.advance(500)
+      for (const topic of topics) void topic.publish('x')
+      await net.advance(200)
+      await net.settle((await start('d', ['a', 'b', 'c'])).ready())
+    }
+  })
+
   it('waits for a publisher whose hello has been lost', async () => {
     const net = virtualNetwork()
     const [a, b] = (await cluster(net, 2)) as Three

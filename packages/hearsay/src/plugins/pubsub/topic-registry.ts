@@ -221,14 +221,14 @@ export class TopicRegistry implements TopicHost {
     const { peers } = this.#mounted
     const deadline = this.clock.now() + timeoutMs
     const hasJoined = (): boolean => this.#state.isReady && peers.neighbors.length >= minPeers
-    await this.#until(hasJoined, signal, timeoutMs)
+    const isJoined = await this.#until(hasJoined, signal, timeoutMs)
     let missing: string | undefined = this.#state.isReady ? `${minPeers} other members` : 'the node to join a cluster'
-    if (hasJoined() && !this.isClosed) {
+    if (isJoined && !this.isClosed) {
       const unanswered = this.#context.run(() =>
         isSubscribed ? subscriber.announcer.survey() : (publisher.discover(), () => publisher.unanswered),
       )
-      await this.#until(() => unanswered().length === 0, signal, deadline - this.clock.now())
-      const names = unanswered().map((peer) => peers.nameOf(peer))
+      const isAnswered = await this.#until(() => unanswered().length === 0, signal, deadline - this.clock.now())
+      const names = (isAnswered ? [] : unanswered()).map((peer) => peers.nameOf(peer))
       missing = names.length === 0 ? undefined : `a response from ${names.slice(0, MAX_NAMED).join(', ')}`
     }
     if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'waiting for the topic was aborted')
@@ -309,7 +309,7 @@ export class TopicRegistry implements TopicHost {
   }
 
   /** Calls without a signal share one wait, because a publisher that does not await them may have thousands. */
-  #windowOpened(topic: string, signal: AbortSignal | undefined): Promise<void> {
+  #windowOpened(topic: string, signal: AbortSignal | undefined): Promise<unknown> {
     const isOpen = (): boolean => !this.#layer.publisher.isCongested(topic)
     const { streamTimeoutMs } = this.#context.settings.swim
     if (signal !== undefined) return this.#until(isOpen, signal, streamTimeoutMs)
@@ -368,13 +368,13 @@ export class TopicRegistry implements TopicHost {
   }
 
   /** Resolves when a condition holds, the signal is aborted, the timeout expires or the node closes. */
-  #until(isMet: () => boolean, signal: AbortSignal | undefined, timeoutMs?: number): Promise<void> {
+  #until(isMet: () => boolean, signal: AbortSignal | undefined, timeoutMs?: number): Promise<boolean> {
     return new Promise((resolve) => {
       const finish = (): void => {
         this.#waiting.delete(check)
         signal?.removeEventListener('abort', finish)
         cancel?.()
-        resolve()
+        resolve(isMet()) // it may no longer hold when the caller continues
       }
       const check = (): void => {
         if (this.isClosed || signal?.aborted === true || isMet()) finish()

@@ -26,7 +26,7 @@ const PROMISES: Readonly<Record<string, Promised>> = {
   plumtree: ['All 60 nodes had the message after # ms. That took # copies.', TREE, (_, flood) => flood > 3 * 59],
   hyparview: ['# of 30 running nodes had the message at the end.', 'All 30 running nodes had the message after # ms.'],
   cassandra: [DETECTED, DETECTED, (probes, _, heartbeats) => heartbeats < probes],
-  consul: [SUSPICIONS, SUSPICIONS, (direct, indirect) => indirect < direct / 4],
+  consul: [SUSPICIONS, 'No running node was suspected.', (direct) => direct > 10],
   bitcoin: [TREE, 'All 60 nodes had the message after # s. That took # copies.', (ms, s) => 1000 * s > ms],
   lightning: ['9 of 12 nodes had every write at the end.', 'All 12 nodes had every write at the end.'],
   s3: ['All 8 running nodes had every write at the end.', 'All 12 nodes had every write at the end.'],

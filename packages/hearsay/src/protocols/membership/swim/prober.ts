@@ -419,15 +419,16 @@ export class Prober {
 
   #nextInOrder(): Row | undefined {
     const { table, random, selfRow } = this.#context
-    for (let visited = 0; visited <= table.size; visited++) {
+    for (let isNewPass = false; ; ) {
       const row = table.next()
       if (row === NO_ROW) {
+        if (isNewPass) return undefined
+        isNewPass = true
         this.#removeDead()
         this.#timeouts?.retain((node) => table.find(node) !== NO_ROW)
         table.shuffle(random)
       } else if (row !== selfRow && table.isLive(row) && !this.#context.isExcluded(row)) return row
     }
-    return undefined
   }
 
   #isAddressedToSelf(node: string): boolean {
