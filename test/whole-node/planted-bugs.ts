@@ -89,7 +89,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   { checker: 'member lists converge', plan: SHORT_PARTITION, tamper: (node) => Object.assign(node, { setTags() {} }) },
   {
     checker: 'member lists converge',
-    plan: planWith('pause', 40, { workload: 'membership', nodes: 4 }),
+    plan: planWith('partition', 20, { workload: 'membership', nodes: 4 }),
     ...NO_REFUTATION,
   },
   {

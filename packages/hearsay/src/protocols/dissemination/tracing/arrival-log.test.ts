@@ -27,6 +27,12 @@ describe('ArrivalLog', () => {
     expect([2, 4, 5].map((sequence) => arrived.find({ origin: 1, sequence }))).toEqual([arrival, arrival, undefined])
   })
 
+  it('keeps a forged hop count from turning negative, which no response could encode', () => {
+    const arrived = arrivals(0)
+    arrived.add(1, { first: 1, count: 1 }, { at: 5, from: PEER, hops: 2 ** 31 })
+    expect(arrived.find({ origin: 1, sequence: 1 })?.hops).toBeGreaterThan(0)
+  })
+
   it('evicts the oldest entries when full', () => {
     const arrived = arrivals(MAX_ARRIVALS + 3)
     const isKnown = (sequence: number): boolean => arrived.find({ origin: 1, sequence }) !== undefined

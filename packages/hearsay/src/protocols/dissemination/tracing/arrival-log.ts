@@ -50,7 +50,7 @@ export class ArrivalLog {
     this.#counts.put(row, count)
     this.#times.put(row, at)
     this.#from.put(row, from)
-    this.#hops.put(row, hops ?? REPAIRED)
+    this.#hops.put(row, Math.min(hops ?? REPAIRED, 0x7fff_ffff))
     this.#duplicates.put(row, 0)
     this.#next = (row + 1) % MAX_ARRIVALS
   }
