@@ -70,7 +70,7 @@ export class MemberDirectory {
   readonly #byPeer: (Instance | undefined)[] = []
   /** A cache of the instances that have sent traffic. */
   readonly #senders = new Map<number, Instance>()
-  /** Members that are still listed as live, although another one has taken their address. */
+  /** Members that are still listed as live, although another one has their address or their instance id. */
   readonly #displaced = new Map<string, Instance>()
   readonly #excluded = new Set<string>()
   #groups: readonly Group[] = []
@@ -100,6 +100,15 @@ export class MemberDirectory {
     if (isSameName && current.id === trailer?.instance)
       return this.#notify(current.group as Group, { type: 'member-updated', member })
     this.#displaced.delete(member.node)
+    // the layers keep state by instance id, so a second member that claims a live id waits until the first is gone
+    const holder = trailer && this.#byPeer.find((other) => other?.id === trailer.instance && other.group !== undefined)
+    if (holder !== undefined && holder.name !== member.node && holder !== current)
+      return void this.#displaced.set(member.node, {
+        ...holder,
+        name: member.node,
+        peer: member.peer,
+        group: undefined,
+      })
     if (current !== undefined && (isSameName || trailer !== undefined)) {
       if (!isSameName) this.#displaced.set(current.name, current)
       this.#remove(current, { ...(this.#owner.find(current.name) ?? member), state: 'dead' })
@@ -113,7 +122,7 @@ export class MemberDirectory {
     const current = this.#liveAt(member.peer)
     if (current?.name !== member.node) return
     this.#remove(current, member)
-    const next = [...this.#displaced.values()].find(({ peer }) => peer === member.peer)
+    const next = [...this.#displaced.values()].find(({ peer, id }) => peer === member.peer || id === current.id)
     if (next !== undefined) this.#restore(next)
   }
 
@@ -177,7 +186,8 @@ export class MemberDirectory {
       // only one: restoring it displaces another member, which may claim the same id
       const displaced = [...this.#displaced.values()].find((other) => other.id === id)
       if (displaced !== undefined && mayRestore) this.#restore(displaced)
-      instance = this.#byPeer.find((other) => other?.id === id)
+      const matches = this.#byPeer.filter((other) => other?.id === id)
+      instance = matches.find((other) => other?.group !== undefined) ?? matches[0]
       if (instance === undefined) return undefined
       this.#senders.set(id, instance)
     }
