@@ -81,14 +81,14 @@ async function buildPackages(sources) {
   rmSync(DECLARATIONS, { recursive: true, force: true })
   const code = await runChild(process.execPath, [at('node_modules/typescript/bin/tsc'), '-p', 'tsconfig.dist.json'])
   if (code !== 0) throw new Error('the type declarations could not be generated; see the errors above')
-  await buildLibrary()
+  await buildLibrary(sources)
   await buildProgram('agent', 'hearsay-agent', sources)
   await buildProgram('lab', 'hearsay-lab', sources)
   await buildWeb()
 }
 
 /** ESM and CommonJS builds share one set of declarations, so that a type is the same type under both. */
-async function buildLibrary() {
+async function buildLibrary(sources) {
   const entries = entriesOf('hearsay')
   const [esm, cjs] = [at('packages/hearsay/dist/esm'), at('packages/hearsay/dist/cjs')]
   await bundle(entries, { dir: esm, format: 'esm' })
@@ -101,6 +101,21 @@ async function buildLibrary() {
   guardPeer(esm, cjs, { entry: 'yjs', peer: 'yjs', name: 'YjsDocument' })
   guardPeer(esm, cjs, { entry: 'socket.io', peer: 'socket.io-adapter', name: 'createAdapter' })
   writeNotices(at('packages/hearsay/dist/THIRD_PARTY_NOTICES.txt'))
+  ignoreUnmappedSources(esm, sources)
+}
+
+/** The sources are published for the source maps, so the package leaves out those that no map refers to. */
+function ignoreUnmappedSources(dir, sources) {
+  const src = at('packages/hearsay/src')
+  const maps = readdirSync(dir).filter((name) => name.endsWith('.map'))
+  const mapped = new Set(
+    maps.flatMap((name) => JSON.parse(readFileSync(join(dir, name), 'utf8')).sources.map((path) => join(dir, path))),
+  )
+  const unmapped = sources.map((file) => at(file)).filter((file) => file.startsWith(src) && !mapped.has(file))
+  writeFileSync(
+    join(src, '.npmignore'),
+    unmapped.map((file) => `/${relative(src, file).replaceAll('\\', '/')}\n`).join(''),
+  )
 }
 
 /** Copies the license headers of the bundled code. */
@@ -155,7 +170,13 @@ async function bundle(input, output) {
   // the variant for Node.js imports node:crypto, which a browser lacks
   const resolve = { alias: { [`${HASHES}/crypto`]: at('node_modules', HASHES, 'esm/crypto.js') } }
   await emit(
-    { input, external: (id) => !isBundled(id) && isPackage(id), resolve, plugins: [ASCII_ONLY] },
+    {
+      input,
+      external: (id) => !isBundled(id) && isPackage(id),
+      resolve,
+      plugins: [ASCII_ONLY],
+      experimental: { attachDebugInfo: 'none' },
+    },
     { chunkFileNames: 'chunk-[name]-[hash].js', sourcemapExcludeSources: true, comments: { jsdoc: false }, ...output },
   )
   for (const name of readdirSync(output.dir)) if (name.endsWith('.map')) shrinkSourceMap(join(output.dir, name))
