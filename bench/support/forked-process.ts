@@ -35,7 +35,7 @@ export class ForkedProcess<Command, Result, Event = never> {
     onEvent: (event: Event) => void = () => {},
     wrapper: readonly string[] = [],
   ) {
-    const [execPath = '', ...execArgv] = [...wrapper, process.execPath, '--expose-gc']
+    const [execPath, ...execArgv] = [...wrapper, process.execPath, '--expose-gc']
     this.#child = tracked(fork(script, args, { execPath, execArgv }))
     this.#exited = new Promise((resolve) => this.#child.once('exit', () => resolve()))
     this.#child.on('message', (message: Reply<Result, Event>) => {

@@ -97,7 +97,7 @@ function step(round: number): void {
   for (const other of NAMES) {
     const request = node.request(other, 'echo', '', { timeoutMs: TIMEOUT_MS }).then(() => {
       see('requests', other, at)
-      slowestRequestMs = Math.max(slowestRequestMs, monotonicNow() - at)
+      return (slowestRequestMs = Math.max(slowestRequestMs, monotonicNow() - at))
     })
     attempt(`request to ${other}`, request)
     see('stores', other, Number(store.get(other)?.text ?? 0))
@@ -109,7 +109,7 @@ function step(round: number): void {
     if (call && round % 2 === 0)
       attempt(
         `ring key of ${other}`,
-        call.then((owner) => see('rings', String(owner), at)),
+        call.then((owner) => see('rings', owner, at)),
       )
     else if (call) attempt('ring without a quorum', call)
   }

@@ -4,7 +4,7 @@ import type { Mailbox, mailbox } from '../../packages/hearsay/src/plugins/index.
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { type Checker, type History, type Mail, type Process, seconds, type Track } from './history.ts'
 import { MINUTE, pick, type Plan, randomStream, SECOND } from './plan.ts'
-import { hadDiskFault, isDiskError } from './state/disks.ts'
+import { hadDiskFault, isDiskError } from './state/disk-faults.ts'
 
 export type MailboxNode = HearsayNode<[ReturnType<typeof mailbox>]>
 

@@ -1,4 +1,4 @@
-import type { MemberEvent, Process } from './history.ts'
+import type { MemberEvent, Process } from './records.ts'
 import { SECOND } from './plan.ts'
 
 /**

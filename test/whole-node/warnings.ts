@@ -1,6 +1,6 @@
 import { type Checker, type History, type Process, seconds, type Warning } from './history.ts'
 import { MINUTE, SECOND } from './plan.ts'
-import { hadDiskFault } from './state/disks.ts'
+import { hadDiskFault } from './state/disk-faults.ts'
 import { ALL_CAUSES, type CauseKind, OUTAGES } from './timeline.ts'
 
 /** Returns whether a fault explains a warning or a finding. */

@@ -11,7 +11,7 @@ import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index
 import type { Fetch, History, Payload, Process, StateView, Track } from '../history.ts'
 import { pick, type Plan, randomStream, SECOND, uses } from '../plan.ts'
 import { CRDTS, openCrdt } from './crdts.ts'
-import { hadDiskFault, isDiskError } from './disks.ts'
+import { hadDiskFault, isDiskError } from './disk-faults.ts'
 import { type Contents, DURABLE, isDurable, type Reading } from './ledger.ts'
 import type { Operation, Replica } from './replica.ts'
 import { openStore } from './stores.ts'

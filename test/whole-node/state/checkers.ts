@@ -1,6 +1,6 @@
 import { type Checker, type History, type Process, seconds, type StateView } from '../history.ts'
 import { MINUTE } from '../plan.ts'
-import { hadDiskFault } from './disks.ts'
+import { hadDiskFault } from './disk-faults.ts'
 import { type Anomaly, type Contents, describe, mayReplace, type Reading, type Write } from './ledger.ts'
 
 const AGGREGATE_TOLERANCE = 0.01

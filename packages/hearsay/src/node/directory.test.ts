@@ -35,7 +35,7 @@ it('keeps a member in use after another one has claimed its instance id and fail
   const b = await net.createNode({ name: 'b', join: 'a', plugins: [catalog()] })
   await net.advance(3000)
   const { swim } = context.membership
-  const [peer = 0] = await context.membership.resolve('10.200.0.1', 7946)
+  const peer = (await context.membership.resolve('10.200.0.1', 7946))[0] as PeerId
   const record = swim.layer.find('b') as MemberView
   context.run(() => swim.layer.introduce({ ...record, tag: SWIM_TAGS.alive, node: 'copy', peer }))
   await net.until(() => a.member('copy')?.status === 'failed')

@@ -634,7 +634,9 @@ const OTHER_METHODS = new Set(
   `constructor close flush members stats protocols findings aggregates stores seeds values keys entries scores silences
   notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose unconfirmed knownReplicas
   handOver stop updateWeight onClaim onProgress flush owner review beforeWrite topic topics broadcast trace
-  acquireOrBorrow onLease describeWait onHandoffProgress revoke revocations proofs publicKeys sendTestMessage`.split(/\s+/),
+  acquireOrBorrow onLease describeWait onHandoffProgress revoke revocations proofs publicKeys sendTestMessage`.split(
+    /\s+/,
+  ),
 )
 
 /** Calls a method, and runs a generator that it returns up to its first item. */

@@ -388,7 +388,8 @@ export class ResumableSocket implements Socket {
   /** Sends as many segments as the window allows. A node that is closing sends everything. */
   #transmit(): void {
     const { route, token } = this
-    while (route !== undefined && this.#state === 'open') {
+    if (route === undefined) return
+    while (this.#state === 'open') {
       const isWindowOpen = this.#transmitted - this.#acked < this.#windowBytes || this.#router.isClosed
       const hasMore = isWindowOpen && this.#transmitted < this.#written
       if (!hasMore && !this.#owesSegment) return

@@ -63,7 +63,7 @@ describe('a connection over a broken link', () => {
       await exchange(1000)
       await net.until(hasAllArrived, 2000, 10)
       await exchange(20_000, 200)
-      const [{ member, via = [] } = {}] = a.stats().relayed
+      const { member, via } = a.stats().relayed[0] ?? { member: '', via: [] }
       expect([member, via.length, b.stats().relayed]).toEqual(['n1', 1, [{ member: 'n0', via }]])
       expect(others.find(({ name }) => name === via[0])?.stats().bytesRelayed).toBeGreaterThan(20_000)
       expect(a.findings()).toMatchObject([
@@ -230,7 +230,7 @@ describe('every feature', () => {
     const key = Array.from({ length: 100 }, (_, i) => `k${i}`).find((next) => rings[4]?.owns(next)) ?? ''
     const calls = [
       a.request(e.name, 'echo'),
-      rings[0]?.request(key, 1),
+      Promise.resolve(rings[0]?.request(key, 1)),
       a.topic('t').publish('x'),
       stores[0].set('k', 'v'),
     ]

@@ -2,7 +2,7 @@ import { HearsayError } from '../../../base/errors.ts'
 import { type CrdtState, type CrdtStateClass, encodeState, encodeSummary } from './crdt.ts'
 
 /** The content up to which a replica accepts local updates. */
-export const MAX_CONTENT_BYTES: number = 8 * 1024 * 1024
+const MAX_CONTENT_BYTES = 8 * 1024 * 1024
 /** The encoded size up to which a replica merges its peers' updates, which may have been made concurrently. */
 export const MAX_STATE_BYTES: number = 4 * MAX_CONTENT_BYTES
 /** A state near {@link MAX_STATE_BYTES} is encoded at most once per this many bytes of deltas. */
