@@ -147,12 +147,16 @@ function hadFault(
   rejection: Entry & { type: 'rejected' },
 ): boolean {
   const { key, client, at } = request
-  const names = [request.owner, rejection.owner]
+  // a key can move away and back while a request waits, which the caller's other requests show
+  const meanwhile = entriesOf(history.entries, 'requesting').filter(
+    (other) => other.key === key && other.client === client && other.at >= at && other.at <= rejection.at,
+  )
+  const names = [request, rejection, ...meanwhile].map(({ owner }) => owner)
   const holders = holdersOf(history, key, at, rejection.at)
   const owners = starts.filter(({ name }) => names.includes(name))
   const isMoving =
     holders.size !== 1 ||
-    names[0] !== names[1] ||
+    new Set(names).size > 1 ||
     !holders.has(owners.findLast((owner) => owner.at <= rejection.at)?.client ?? -1)
   const parties = new Set([client, ...holders, ...owners.map((owner) => owner.client)])
   const kinds = [

@@ -115,7 +115,7 @@ export const INJECTORS: Readonly<Record<FaultKind, Injector>> = {
 
   async 'slow subscriber'({ cluster, random }) {
     if (cluster.running.length === 0) return false
-    pick(cluster.running, random).subscribeSlowly(pick(['drop', 'block'] as const, random))
+    for (const overflow of ['drop', 'block'] as const) pick(cluster.running, random).subscribeSlowly(overflow)
     const publisher = pick(cluster.running, random)
     for (let i = 0; i < BURST && cluster.running.includes(publisher); i++) await publisher.publish(JOBS)
     return true

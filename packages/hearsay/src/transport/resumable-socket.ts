@@ -113,7 +113,7 @@ export class ResumableSocket implements Socket {
     return this.#isRetaining
   }
 
-  /** Whether the TCP socket has failed, and its error only waits for a relay. */
+  /** Whether the TCP socket has failed, and no other path has been found so far. */
   get hasFailed(): boolean {
     return this.#failure !== undefined && this.route === undefined
   }
@@ -163,9 +163,11 @@ export class ResumableSocket implements Socket {
     return listener
   }
 
-  /** Reports the error of the TCP socket without waiting any longer. */
+  /** Reports the error of the TCP socket at once, because the peer can be dialed again. */
   fail(): void {
-    this.#close(this.#failure?.error)
+    const error = this.#failure?.error
+    this.#failure = undefined
+    this.#close(error)
   }
 
   /** Continues the stream through a tunnel. The TCP socket stays open until the peer has moved too, or it would see an error. */
@@ -228,7 +230,7 @@ export class ResumableSocket implements Socket {
 
   /** Checks the deadlines. Returns whether there are any left. */
   tick(now: number): boolean {
-    if (this.hasFailed && now >= (this.#failure?.dueAt ?? 0)) this.fail()
+    if (this.hasFailed && now >= (this.#failure?.dueAt ?? 0)) this.#close(this.#failure?.error)
     else if (now >= this.#ackDueAt) this.listener.onAckDue()
     if (this.#state === 'closed') return false
     if (this.route !== undefined || this.hasFailed || this.#isAwaiting || Number.isFinite(this.#ackDueAt)) return true
@@ -346,7 +348,7 @@ export class ResumableSocket implements Socket {
     if (error === undefined || this.#hasPeerEnded || !this.#isRetaining) return this.#close(error)
     const dueAt = this.#router.host.now() + FAILURE_DELAY_MS[error.refused ? 'refused' : 'other']
     this.#failure ??= { error, dueAt }
-    if (!this.#router.onFailure(this)) this.#close(error)
+    if (!this.#router.onFailure(this)) this.fail()
   }
 
   get #isAwaiting(): boolean {

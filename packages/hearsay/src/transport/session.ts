@@ -176,7 +176,7 @@ export class Session implements ConnectionListener, Recipient {
     this.#isFlushScheduled = false
     if (isFinal) this.#sending?.ignoreWindows()
     if (connection === undefined) return
-    const mayWrite = (): boolean => connection.isWritable || isFinal
+    const mayWrite = (): boolean => (connection.isWritable && !connection.socket.hasFailed) || isFinal
     const now = host.now()
     while (mayWrite()) {
       const needsAck = this.#fillRecord(connection.socket.takeAck(now))
@@ -319,7 +319,8 @@ export class Session implements ConnectionListener, Recipient {
   }
 
   onClose(connection: Connection, failure: Failure | undefined): void {
-    const isStalled = connection === this.#current && this.#stalledTicks > TICKS_PER_TIMEOUT
+    const isStalled =
+      connection === this.#current && (this.#stalledTicks > TICKS_PER_TIMEOUT || connection.socket.hasFailed)
     this.#connections = this.#connections.filter((other) => other !== connection)
     this.#pool.onSessionConnectionClosed(connection)
     if (connection.partials !== undefined) this.#receiving?.abandon(connection.partials)
