@@ -44,8 +44,13 @@ const QUICK = [
 
 /** The exceptions to {@link QUICK}. */
 const SLOW = [
-  'packages/hearsay/src/**/{real-*,fake-timers,accrual}.test.ts',
-  'packages/hearsay/src/platform/{http/*,discovery/*,programs/*,backpressure,exceptions}.test.ts',
+  'packages/hearsay/src/**/{real-*,simulated,fake-timers,accrual,timing-wheel,lzw,healing}.test.ts',
+  'packages/hearsay/src/{sim,protocols/detection,protocols/dissemination/{pubsub,relay,rumor}}/**/*.test.ts',
+  'packages/hearsay/src/protocols/state/crdt/{lww-map,faulty-member}.test.ts',
+  'packages/hearsay/src/plugins/{catalog,endpoint-state,federation,gossipsub,relay,rumor}/*.test.ts',
+  'packages/hearsay/src/plugins/{crdt/{limits,restarts,strict},partition/{healed,rolling-restart}}.test.ts',
+  'packages/hearsay/src/plugins/{ring/handoff,shared/ready,singleton/singleton,store/retention}.test.ts',
+  'packages/hearsay/src/platform/{http/*,discovery/*,programs/*,backpressure,exceptions,identity}.test.ts',
 ]
 
 /** Sources that tests load from `.build`. The agent and the command lines stay with vitest, so that they can be mocked. */
