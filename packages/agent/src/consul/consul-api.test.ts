@@ -139,7 +139,7 @@ describe('blocking queries on the catalog', () => {
     const swim = { probeIntervalMs: 100, probeTimeoutMs: 50 }
     const a = await start({ swim })
     const peers = await Promise.all(['b', 'c'].map((name) => start({ name, swim, join: a.node.address })))
-    await waitUntil('all have joined', () => a.node.members().length === 3)
+    await waitUntil('all are listed', async () => (await json<unknown[]>(a, 'catalog/nodes')).length === 3)
     expect((await call(a, 'catalog/nodes')).headers).toMatchObject({ 'x-consul-knownleader': 'true' })
     await Promise.all(peers.map((peer) => peer.close()))
     await waitUntil('the headers report it', async () => {
