@@ -17,7 +17,9 @@ const LATE_SUBSCRIBER = planWith('late subscriber', 10)
 const MAIL: Plan = planWith('late subscriber', 10, { workload: 'everything', nodes: 2 })
 
 /** Members do not refute suspicions, so one that was declared failed never returns. */
-export const NO_REFUTATION: Sabotage = { options: { swim: { refute: false } } }
+export const NO_REFUTATION: Sabotage = {
+  options: { swim: { refute: false, gossipToTheDeadMs: 3_600_000 } }, // a member that is forgotten could join again
+}
 
 type Listener<T> = (value: T) => void
 type Wrapper<T> = (listener: Listener<T>) => Listener<T>
