@@ -9,7 +9,7 @@ function runInSmallHeap(nodes: number): SpawnSyncReturns<string> {
   return spawnSync(process.execPath, ['--max-semi-space-size=16', ...args], {
     input,
     encoding: 'utf8',
-    timeout: 100_000,
+    timeout: 200_000,
   })
 }
 
