@@ -59,6 +59,10 @@ export const commands = {
     await ensurePackages('site').catch(fail)
     await exec('site/src/main.mjs', args)
   },
+  async package(args) {
+    await prepare('packages')
+    await exec('tools/package.mjs', args)
+  },
   async build() {
     await prepare('packages')
   },
