@@ -198,7 +198,7 @@ describe('the systemd unit and the image', () => {
   it('pass systemd-analyze verify', async (context) => {
     if (!existsSync('/usr/bin/systemd-analyze')) return context.skip('systemd-analyze is not installed')
     const file = join(folder, 'hearsay.service')
-    writeFileSync(file, read('systemd/hearsay.service').replace('/usr/bin/hearsay', process.execPath))
+    writeFileSync(file, read('systemd/hearsay.service').replace('ExecStart=hearsay', `ExecStart=${process.execPath}`))
     const { stdout, stderr } = await runProgram('/usr/bin/systemd-analyze', ['verify', '--man=no', file])
     const problems = `${stdout}${stderr}`.split('\n').filter((line) => line.includes('hearsay.service'))
     return expect(problems).toEqual([])
