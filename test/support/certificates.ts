@@ -19,7 +19,7 @@ export class CertificateAuthority implements Disposable {
     const authority = new CertificateAuthority(openssl)
     const files = ['-keyout', 'ca.key', '-out', 'ca.pem']
     await authority.#run('req', '-x509', ...NEW_KEY, ...files, '-days', '30', '-subj', '/CN=authority')
-    writeFileSync(authority.path('names'), 'subjectAltName=IP:127.0.0.1')
+    writeFileSync(authority.path('names'), 'subjectAltName=IP:127.0.0.1,DNS:agent.example')
     return authority
   }
 
@@ -30,6 +30,19 @@ export class CertificateAuthority implements Disposable {
     const signer = ['-CA', 'ca.pem', '-CAkey', 'ca.key', '-CAcreateserial', '-extfile', 'names']
     await this.#run('x509', '-req', '-in', request, '-out', cert, ...signer, '-days', String(days))
     return { cert: this.path(cert), key: this.path(key), ca: this.path('ca.pem') }
+  }
+
+  /** Issues a certificate and key that are valid between two times, in milliseconds since the Unix epoch. */
+  async issueBetween(name: string, from: number, until: number): Promise<TlsFiles> {
+    const files = await this.issue(name)
+    const format = (time: number): string => new Date(time).toISOString().replaceAll(/[-T:]|\.\d+/g, '')
+    const settings = 'database=index\nnew_certs_dir=.\nrand_serial=yes\ndefault_md=sha256\npolicy=any'
+    writeFileSync(this.path('index'), '')
+    writeFileSync(this.path('ca.cnf'), `[ca]\ndefault_ca=own\n[own]\n${settings}\n[any]\ncommonName=supplied\n`)
+    const signer = ['-config', 'ca.cnf', '-cert', 'ca.pem', '-keyfile', 'ca.key', '-extfile', 'names']
+    const dates = ['-startdate', format(from), '-enddate', format(until)]
+    await this.#run('ca', '-batch', '-notext', '-in', `${name}.csr`, '-out', files.cert, ...signer, ...dates)
+    return files
   }
 
   path(file: string): string {

@@ -1,10 +1,14 @@
+import type { NodeWarning } from 'hearsay'
+import { certificateFindings, WarningRateLimiter } from 'hearsay/internal'
 import { AgentAccess } from './access/agent-access.ts'
 import { ConsulApi } from './consul/consul-api.ts'
 import type { ConsulTarget } from './consul/target.ts'
 import { DEFAULT_HTTP_ADDRESS } from './default-address.ts'
+import { sourcesOf } from './faults.ts'
 import { requireToken } from './http/authentication.ts'
 import { isLocalRequest, rejectBrowserRequests } from './http/browser-guard.ts'
 import { HttpServer, type Intercept } from './http/http-server.ts'
+import { Https } from './http/https.ts'
 import { addMonitorRoutes, serveMonitorRoute } from './http/monitor-routes.ts'
 import { addNodeRoutes, type RouteTarget } from './http/node-routes.ts'
 import { addQueryRoutes, trackQueries } from './http/query-routes.ts'
@@ -21,8 +25,11 @@ import { servePage } from './ui/page-files.ts'
 export class AgentServers {
   readonly access: AgentAccess
   readonly consul: ConsulApi
+  /** The TLS side of the HTTPS port, if there is one. */
+  readonly tls: Https | undefined
   readonly #options: AgentOptions
   readonly #api: HttpServer | undefined
+  readonly #https: HttpServer | undefined
   readonly #monitor: HttpServer | undefined
   readonly #rpc: RpcServer | undefined
 
@@ -47,17 +54,29 @@ export class AgentServers {
       (options.ui !== false && servePage(request, response)) ||
       this.consul.http.serve(request, response) ||
       (isLocalRequest(request) && serveMonitor(request, response))
-    this.#api = options.http === false ? undefined : new HttpServer('http', addAll, intercept)
+    const log = ({ message, ...fields }: NodeWarning): void => target.log.warn(fields, message)
+    const limiter = new WarningRateLimiter(Date.now)
+    const warn = (warning: NodeWarning): void =>
+      void (limiter.allows({ ...warning, code: warning.message }) && log(warning))
+    this.tls = options.httpsTls && new Https(options.httpsTls, log)
+    sourcesOf(target.node).push(() => (this.tls === undefined ? [] : certificateFindings(this.tls.files)))
+    this.#api = options.http === false ? undefined : new HttpServer('http', addAll, intercept, warn)
+    this.#https = this.tls && new HttpServer('https', addAll, intercept, warn, this.tls)
     this.#monitor =
       options.monitor === undefined
         ? undefined
-        : new HttpServer('monitor', (http) => addMonitorRoutes(http, target), serveMonitor)
+        : new HttpServer('monitor', (http) => addMonitorRoutes(http, target), serveMonitor, warn)
     this.#rpc = options.rpc === undefined || options.rpc === false ? undefined : new RpcServer(target, this.access)
   }
 
   /** The `host:port` of the HTTP API, or undefined if it is disabled. */
   get address(): string | undefined {
     return this.#api?.address
+  }
+
+  /** The `host:port` of the HTTPS port, or undefined if there is none. */
+  get httpsAddress(): string | undefined {
+    return this.#https?.address
   }
 
   /** The `host:port` of the separate health and metrics endpoint, or undefined if there is none. */
@@ -72,12 +91,12 @@ export class AgentServers {
 
   /** @throws HearsayError ERR_BAD_ADDRESS, ERR_PORT_IN_USE or ERR_FILE */
   async listen(): Promise<void> {
-    const { http = DEFAULT_HTTP_ADDRESS, monitor, rpc = false, logger } = this.#options
-    if (http !== false) {
-      await this.access.writeFile()
-      await this.#api?.listen(http)
-      if (this.access.isHttpOpen) logger?.warn({ address: this.address }, `the HTTP API ${UNGUARDED}`)
-    }
+    const { http = DEFAULT_HTTP_ADDRESS, https, monitor, rpc = false, logger } = this.#options
+    if (http !== false || https !== undefined) await this.access.writeFile()
+    if (http !== false) await this.#api?.listen(http)
+    if (https !== undefined) await this.#https?.listen(https)
+    const address = this.address ?? (this.#options.httpsTls?.clientCa === undefined ? this.httpsAddress : undefined)
+    if (this.access.isHttpOpen && address !== undefined) logger?.warn({ address }, `the HTTP API ${UNGUARDED}`)
     if (monitor !== undefined) await this.#monitor?.listen(monitor)
     if (rpc !== false) {
       await this.#rpc?.listen(rpc)
@@ -86,8 +105,15 @@ export class AgentServers {
   }
 
   async close(): Promise<void> {
+    this.tls?.files.close()
     await this.consul.http.close()
-    await Promise.all([this.#api?.close(), this.#monitor?.close(), this.#rpc?.close(), this.access.removeFile()])
+    await Promise.all([
+      this.#api?.close(),
+      this.#https?.close(),
+      this.#monitor?.close(),
+      this.#rpc?.close(),
+      this.access.removeFile(),
+    ])
   }
 }
 

@@ -107,6 +107,7 @@ export class Agent implements AsyncDisposable {
     const dnsSources = { catalog: node.catalog, nodeName: node.name, remote: remoteLookup(node, options.federation) }
     this.#dns = new DnsServer(dnsSources, dnsSettings(options.dns), options.logger)
     this.#metrics = new AgentMetrics(node, this.#dns.stats, options.metricsCompat)
+    this.#metrics.httpsExpiresAt = () => this.#servers.tls?.files.current.expiresAt
     this.#servers = new AgentServers(options, {
       node,
       wan,
@@ -151,6 +152,11 @@ export class Agent implements AsyncDisposable {
     return this.#servers.address
   }
 
+  /** The `host:port` of the HTTP API over TLS, or undefined if the `https` option is not set. */
+  get httpsAddress(): string | undefined {
+    return this.#servers.httpsAddress
+  }
+
   /**
    * The token that the agent generated at startup, for `Authorization: Bearer`. It is valid until the agent stops.
    *
@@ -190,6 +196,7 @@ export class Agent implements AsyncDisposable {
       name: this.node.name,
       address: this.node.address,
       http: this.httpAddress ?? 'off',
+      https: this.httpsAddress ?? 'off',
       rpc: this.#servers.rpc ?? null,
       monitor: this.monitorAddress ?? 'off',
       dns: this.dnsAddress ?? 'off',
@@ -247,14 +254,16 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
-   * Reloads the configuration by calling the `reload` option.
+   * Reloads the files of `httpsTls`, and then the configuration by calling the `reload` option.
    *
    * @returns The settings that were applied, and those that need a restart.
-   * @throws {HearsayError} `ERR_UNSUPPORTED` if the `reload` option is not set. Errors from `reload` are passed on.
+   * @throws {HearsayError} `ERR_UNSUPPORTED` if the `reload` option is not set; `ERR_BAD_CERTIFICATE`. Errors from
+   *   `reload` are passed on.
    * @example
    * const { applied, needRestart } = await agent.reload()
    */
   async reload(): Promise<ReloadResult> {
+    this.#servers.tls?.files.reload()
     const configure: Reconfigurable['configure'] = async (options, onAccepted) => {
       const acl = new Acl(options.acl)
       await this.services.reload(options, () => {
@@ -328,7 +337,8 @@ export class Agent implements AsyncDisposable {
     const { handlers = [], logger } = this.#options
     const agent = (): HandlerAgent => {
       const tokenDir = this.#servers.access.file?.directory
-      return { name: this.node.name, tags: this.node.tags, httpAddress: this.httpAddress, tokenDir }
+      const httpAddress = this.httpAddress ?? (this.httpsAddress && `https://${this.httpsAddress}`)
+      return { name: this.node.name, tags: this.node.tags, httpAddress, tokenDir }
     }
     const warn = (warning: NodeWarning): void => this.#warnings.add(warning)
     return new EventHandlers(this.node, handlers.map(checkHandler), { agent, logger, warn })

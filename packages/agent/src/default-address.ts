@@ -1,8 +1,8 @@
 /**
- * Default ports, by setting. `http` and `dns` use Consul's ports, so that Consul clients can find the agent;
+ * Default ports, by setting. `http`, `https` and `dns` use Consul's ports, so that Consul clients can find the agent;
  * `rpc` uses Serf's.
  */
-export const DEFAULT_PORTS = { http: 8500, dns: 8600, monitor: 8590, rpc: 7373 } as const
+export const DEFAULT_PORTS = { http: 8500, https: 8501, dns: 8600, monitor: 8590, rpc: 7373 } as const
 
 /** A setting that holds a listen address. */
 export type ListenSetting = keyof typeof DEFAULT_PORTS

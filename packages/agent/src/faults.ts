@@ -5,13 +5,14 @@ import type { Plugin } from 'hearsay/plugins'
 export type Faults = Map<object, Finding>
 
 /** Adds `node.faults`. */
-export function agentFaults(): Plugin<{ readonly faults: Faults }> {
+export function agentFaults(): Plugin<{ readonly faults: Faults; readonly faultSources: (() => Finding[])[] }> {
   return {
     name: 'agent-faults',
     setup(context) {
       const faults: Faults = new Map()
-      context.diagnose(() => [...faults.values()])
-      return { faults }
+      const faultSources = [() => [...faults.values()]]
+      context.diagnose(() => faultSources.flatMap((source) => source()))
+      return { faults, faultSources }
     },
   }
 }
@@ -19,4 +20,9 @@ export function agentFaults(): Plugin<{ readonly faults: Faults }> {
 /** Returns the faults of a node that has the {@link agentFaults} plugin. */
 export function faultsOf(node: object): Faults {
   return (node as { readonly faults: Faults }).faults
+}
+
+/** Returns the functions that the {@link agentFaults} plugin asks for faults that depend on the time. */
+export function sourcesOf(node: object): (() => Finding[])[] {
+  return (node as { readonly faultSources: (() => Finding[])[] }).faultSources
 }

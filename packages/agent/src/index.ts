@@ -88,6 +88,7 @@ export type {
   WriteResponse,
 } from './http/store-responses.ts'
 export type * from './browse/responses.ts'
+export type { HttpsFiles } from './http/https.ts'
 export type { KubernetesOptions } from './kubernetes/options.ts'
 export type { CompatibleMetrics } from './metrics/agent-metrics.ts'
 export type { OpenTelemetryMeter } from './metrics/open-telemetry.ts'

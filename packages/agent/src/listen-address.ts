@@ -11,7 +11,7 @@ export function checkListenAddress(setting: ListenSetting, address: string, isRe
   const ip = parseIp(host === 'localhost' ? '127.0.0.1' : host)
   if (ip === undefined) throw new HearsayError('ERR_BAD_ADDRESS', `${setting} "${host}" is not a numeric IP address`)
   if (isLoopback(ip) || isRemoteAllowed) return { host, port }
-  const options = setting === 'rpc' ? '"rpcAuthFile" or "insecureRpc"' : '"tokenFile" or "insecureHttp"'
+  const options = setting === 'rpc' ? '"rpcAuthFile" or "insecureRpc"' : '"tokenFile" or "insecureHttp", or use "https"'
   throw new HearsayError(
     'ERR_INSECURE_BIND',
     `${setting.toUpperCase()} on ${host} is reachable from other hosts and is not encrypted: bind it to a loopback address, or set ${options}`,

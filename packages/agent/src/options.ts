@@ -5,6 +5,7 @@ import type { AclOptions } from './consul/acl.ts'
 import type { DnsOptions } from './dns/dns-options.ts'
 import type { AgentFederationOptions, WanOptions } from './federation/wan-node.ts'
 import type { HandlerOptions } from './handlers/handler-options.ts'
+import type { HttpsFiles } from './http/https.ts'
 import type { KubernetesOptions } from './kubernetes/options.ts'
 import { kubernetesPlugins } from './kubernetes/plugin.ts'
 import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
@@ -63,6 +64,10 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
    * The `host:port` of the HTTP API, or `false` to disable it. Port 0 picks a free port. Default: `'127.0.0.1:8500'`.
    */
   readonly http?: string | false | undefined
+  /** The `host:port` at which the HTTP API and the dashboard are also served over TLS. Default: none. */
+  readonly https?: string | undefined
+  /** The certificate for `https`, and optionally the authorities of client certificates. */
+  readonly httpsTls?: HttpsFiles | undefined
   /** Serves the dashboard at `/ui/` of the HTTP API. Default: `true`. */
   readonly ui?: boolean | undefined
   /**
@@ -129,6 +134,8 @@ export function toNodeOptions(
     wan: _wan,
     federation: federationOptions,
     http: _http,
+    https: _https,
+    httpsTls: _httpsTls,
     ui: _ui,
     monitor: _monitor,
     dns: _dns,

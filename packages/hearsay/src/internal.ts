@@ -50,6 +50,10 @@ export { writeBackupFile } from './plugins/store/backup-file.ts'
 export { BackupDecoder } from './plugins/store/backup-format.ts'
 export { hasValue } from './protocols/state/store/record.ts'
 
+// TLS files, for the agent's HTTPS port and its clients
+export { type Credentials, certificateFindings, readAuthorities, readCredentials } from './platform/tls/credentials.ts'
+export { WatchedFiles } from './platform/tls/watched-files.ts'
+
 // Runtime utilities
 export { fileError } from './host/file-error.ts'
 export { BoundedStream } from './node/bounded-stream.ts'

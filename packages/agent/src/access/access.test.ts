@@ -13,7 +13,7 @@ import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Agent, type AgentOptions, createAgent } from '../agent.ts'
 import { checkConfig } from '../config/check-config.ts'
 import { readTokenFile } from './token-files.ts'
-import { tokenProof } from './tokens.ts'
+import { channelOf, tokenProof } from './tokens.ts'
 
 const KEY = Buffer.alloc(32, 7).toString('base64')
 const TOKEN = 'configured-token-0123456789'
@@ -174,7 +174,7 @@ describe('the CLI', () => {
   it('does not reconnect after the agent has proved itself, because the port may have a new owner', async () => {
     vi.stubEnv('HEARSAY_TOKEN_FILE', privateFile(TOKEN))
     const [code, seen] = await sendKeyTo(({ url = '', socket }, response) => {
-      const proof = tokenProof(TOKEN, url.split('=')[1] ?? '', socket.localAddress, socket.localPort)
+      const proof = tokenProof(TOKEN, url.split('=')[1] ?? '', channelOf(socket, 'local'))
       response.setHeader('connection', 'close').end(JSON.stringify({ proofs: [proof] }))
     })
     expect(code).toBe(5)

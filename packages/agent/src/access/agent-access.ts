@@ -2,20 +2,21 @@ import type { Socket } from 'node:net'
 import { HearsayError } from 'hearsay'
 import { errorMessage } from 'hearsay/internal/base'
 import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
+import { checkHttps } from '../http/https.ts'
 import { checkListenAddress } from '../listen-address.ts'
 import type { AgentOptions } from '../options.ts'
 import { isSameUser } from './same-user.ts'
 import { removeTokenFile, type TokenFile, writeTokenFile } from './token-files.ts'
-import { isOneOf, randomToken, tokenProof } from './tokens.ts'
+import { channelOf, isOneOf, randomToken, tokenProof } from './tokens.ts'
 
 /** Anyone can request a proof and test guesses against it offline, so a token must not be a short password. */
 const VALID_TOKEN = /^[!-~]{22,1024}$/
 
 /**
- * Validates the token and the listen addresses. A port leaves loopback only with a configured credential or with its
+ * Validates the token and the listen addresses. An unencrypted port leaves loopback only with a configured credential or with its
  * own `insecure` option.
  *
- * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS` or `ERR_INSECURE_BIND`.
+ * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS`, `ERR_BAD_CERTIFICATE` or `ERR_INSECURE_BIND`.
  */
 export function checkAccess(options: AgentOptions): void {
   const { http = DEFAULT_HTTP_ADDRESS, monitor, rpc = false, token, rpcAuthKey, insecureHttp, insecureRpc } = options
@@ -25,6 +26,8 @@ export function checkAccess(options: AgentOptions): void {
     throw badOption('the token must be 22 to 1024 ASCII characters without spaces: use "hearsay keys generate"')
   if (rpcAuthKey === '') throw badOption('"rpcAuthKey" is empty: set a key, or omit the option')
   if (http !== false) checkListenAddress('http', http, token !== undefined || insecureHttp === true)
+  checkHttps(options)
+  if (options.https !== undefined) checkListenAddress('https', options.https, true)
   if (monitor !== undefined) checkListenAddress('monitor', monitor, true)
   if (rpc !== false) checkListenAddress('rpc', rpc, rpcAuthKey !== undefined || insecureRpc === true)
 }
@@ -106,8 +109,8 @@ export class AgentAccess {
   }
 
   /** Answers a client's challenge with one proof for each token. */
-  proofs(challenge: string, { localAddress, localPort }: Socket): string[] {
-    return this.#tokens.map((token) => tokenProof(token, challenge, localAddress, localPort))
+  proofs(challenge: string, socket: Socket): string[] {
+    return this.#tokens.map((token) => tokenProof(token, challenge, channelOf(socket, 'local')))
   }
 }
 

@@ -1,4 +1,6 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
+import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 
 /** Returns 256 random bits as base64url, for a token or a challenge. */
 export function randomToken(): string {
@@ -12,12 +14,19 @@ export function isOneOf(candidate: string, secrets: readonly string[]): boolean 
 }
 
 /**
- * Returns the proof that the server at an address has a token, without revealing the token. The address is part of the
- * proof, so that a server on another port cannot pass a challenge on to the real agent.
+ * Returns the proof that a server has a token, without revealing the token. The channel is part of the proof, so that
+ * another server cannot pass a challenge on to the real agent.
  */
-export function tokenProof(token: string, challenge: string, host = '', port = 0): string {
-  const ip = host.replace(/^::ffff:/, '') // a dual-stack listener reports IPv4 addresses in this form
-  return createHmac('sha256', token).update(`hearsay-agent ${challenge} ${ip} ${port}`).digest('base64url')
+export function tokenProof(token: string, challenge: string, channel: string): string {
+  return createHmac('sha256', token).update(`hearsay-agent ${challenge} ${channel}`).digest('base64url')
+}
+
+/** Identifies a connection: by its TLS keys (RFC 9266), or else by the address of the end at which the server is. */
+export function channelOf(socket: Socket | TLSSocket, server: 'local' | 'remote'): string {
+  if ('encrypted' in socket)
+    return socket.exportKeyingMaterial(32, 'EXPORTER-Channel-Binding', Buffer.alloc(0)).toString('hex')
+  const ip = socket[`${server}Address`]?.replace(/^::ffff:/, '') // a dual-stack listener reports IPv4 addresses in this form
+  return `${ip} ${socket[`${server}Port`]}`
 }
 
 function sha256(text: string): Buffer {

@@ -1,7 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import type { KeySelection, Delivery, OrderName, OverflowPolicy, QueryOptions, RemoveOptions } from 'hearsay'
-import { escapeForTerminal } from 'hearsay/internal/base'
 import type {
   AlertsResponse,
   ChangeLine,
@@ -10,7 +9,6 @@ import type {
   DifferenceResponse,
   DnsResponse,
   DoctorResponse,
-  ErrorResponse,
   EventResponse,
   EventLine,
   EvidenceResponse,
@@ -56,6 +54,7 @@ import {
   notAnAgent,
   parseObject,
   type RequestOptions,
+  toNativeError,
   type Upload,
 } from './agent-connection.ts'
 import { ConsulReply } from './consul-reply.ts'
@@ -116,7 +115,7 @@ export class AgentClient {
   readonly #access: ClientAccess
 
   /**
-   * @param address - The agent's `host:port`.
+   * @param address - The agent's `host:port`, or `https://host:port`.
    * @param timeoutMs - The timeout for non-streaming requests that are made without a signal.
    */
   constructor(address: string, timeoutMs: number = REQUEST_TIMEOUT_MS, access: ClientAccess = accessFromEnvironment()) {
@@ -446,14 +445,6 @@ export class AgentClient {
 /** Longer than any request should take: a join takes as long as its slowest seed. */
 const REQUEST_TIMEOUT_MS = 60_000
 
-/** Returns undefined if the text is not an error body of the native API. */
-function toNativeError(text: string): CliError | undefined {
-  const body = parseObject(text) as Partial<ErrorResponse> | undefined
-  const { code, message }: Partial<ErrorResponse['error']> = body?.error ?? {}
-  if (typeof code !== 'string' || typeof message !== 'string') return undefined
-  return new CliError(EXIT_CODES[code] ?? EXIT.failed, escapeForTerminal(message))
-}
-
 function poolQuery(wan: boolean): Query {
   return wan ? { wan: 'true' } : {}
 }
@@ -473,28 +464,4 @@ async function readText(response: IncomingMessage): Promise<string> {
 
 function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('base64')
-}
-
-const EXIT_CODES: Readonly<Record<string, number>> = {
-  ERR_BAD_REQUEST: EXIT.usage,
-  ERR_BAD_ADDRESS: EXIT.usage,
-  ERR_BAD_CONFIG: EXIT.usage,
-  ERR_BAD_OPTION: EXIT.usage,
-  ERR_BAD_KEY: EXIT.usage,
-  ERR_KEY_IN_USE: EXIT.refused,
-  ERR_OPERATOR_KEY: EXIT.refused,
-  ERR_NOT_CAUGHT_UP: EXIT.refused,
-  ERR_NO_SUCH_KEY: EXIT.notFound,
-  ERR_NO_SUCH_STORE: EXIT.notFound,
-  ERR_NO_SUCH_RING: EXIT.notFound,
-  ERR_EMPTY_RING: EXIT.notFound,
-  ERR_TIMEOUT: EXIT.timeout,
-  ERR_NO_SUCH_MEMBER: EXIT.notFound,
-  ERR_MEMBER_ALIVE: EXIT.refused,
-  ERR_NO_COORDINATE: EXIT.notFound,
-  ERR_READ_ONLY_PARTITION: EXIT.refused,
-  ERR_UNAVAILABLE: EXIT.partial,
-  ERR_UNAUTHORIZED: EXIT.refused,
-  ERR_FOREIGN_HOST: EXIT.refused,
-  ERR_FOREIGN_ORIGIN: EXIT.refused,
 }

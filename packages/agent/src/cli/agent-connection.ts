@@ -2,9 +2,11 @@ import { readFile } from 'node:fs/promises'
 import { Agent, type IncomingMessage, request } from 'node:http'
 import { connect, type NetConnectOpts, type Socket } from 'node:net'
 import { pipeline } from 'node:stream/promises'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage, escapeForTerminal } from 'hearsay/internal/base'
 import { readTokenFile } from '../access/token-files.ts'
-import { isOneOf, randomToken, tokenProof } from '../access/tokens.ts'
+import { channelOf, isOneOf, randomToken, tokenProof } from '../access/tokens.ts'
+import type { ErrorResponse } from '../index.ts'
+import { type ClientTls, describeTlsError, tlsConnector } from './client-tls.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 
 /** Where a client finds its token, and whether it checks the server first. */
@@ -15,6 +17,8 @@ export interface ClientAccess {
   readonly tokenDir?: string | undefined
   /** Whether the server must prove that it has the token. Generated tokens are never sent without that. */
   readonly verify: boolean
+  /** Used if the address starts with `https://`. */
+  readonly tls?: ClientTls
 }
 
 /** A binary request body. */
@@ -58,6 +62,7 @@ export class AgentConnection {
   readonly #address: string
   readonly #access: ClientAccess
   readonly #pool = new Agent({ keepAlive: true, maxSockets: 1 })
+  #connect: (options: NetConnectOpts) => Socket = connect
   #socket: Socket | undefined
 
   constructor(address: string, access: ClientAccess) {
@@ -86,17 +91,16 @@ export class AgentConnection {
    * @throws {CliError} If the server cannot prove that it has one of this user's tokens.
    */
   async authenticate(signal?: AbortSignal): Promise<string | undefined> {
-    const { tokenFile, tokenDir, verify } = this.#access
+    const { tokenFile, tokenDir, verify, tls = {} } = this.#access
+    if (this.#address.startsWith('https://')) this.#connect = await tlsConnector(tls)
     const configured = tokenFile === undefined ? undefined : await readConfiguredToken(tokenFile)
     if (!verify) return configured
     const challenge = randomToken()
-    const identity = await readIdentity(await this.#request(`identity?challenge=${challenge}`, { signal }, {}))
-    if (identity === undefined) throw notAnAgent(this.#address)
-    const { remoteAddress, remotePort } = this.#socket ?? {}
+    const response = await this.#request(`identity?challenge=${challenge}`, { signal }, {})
+    const channel = channelOf(response.socket, 'remote')
+    const identity = await readIdentity(response, this.#address)
     const token = [await readTokenFile(identity.tokenFile, tokenDir), configured].find(
-      (candidate) =>
-        candidate !== undefined &&
-        isOneOf(tokenProof(candidate, challenge, remoteAddress, remotePort), identity.proofs),
+      (candidate) => candidate !== undefined && isOneOf(tokenProof(candidate, challenge, channel), identity.proofs),
     )
     if (token !== undefined) return token
     const advice = `run this command as the agent's user, or set HEARSAY_TOKEN_FILE; for a forwarded port or an agent with --insecure-http, set HEARSAY_HTTP_VERIFY=no`
@@ -113,7 +117,7 @@ export class AgentConnection {
       onError(new Error('the agent closed the connection'))
       return undefined
     }
-    this.#socket = connect(options)
+    this.#socket = this.#connect(options)
     return this.#socket
   }
 
@@ -122,7 +126,9 @@ export class AgentConnection {
       const options = { method, signal, headers: { ...headers, ...bodyHeaders(body) }, agent: this.#pool }
       // The path is not part of the URL, because parsing would resolve the dots of a key such as `a/../b`.
       const target = { path: path.startsWith('/') ? path : `/v1/hearsay/${path}` }
-      const outgoing = request(`http://${this.#address}`, { ...options, ...target }, resolve).on('error', reject)
+      const url = `http://${this.#address.replace(/^https:\/\/(.*?)(:\d+)?$/, (_all, host, port = ':443') => host + port)}`
+      const outgoing = request(url, { ...options, ...target }, resolve)
+      outgoing.on('error', (error) => reject(describeTlsError(error, this.#socket, this.#address) ?? error))
       if (body instanceof Upload) pipeline(body.chunks, outgoing).catch(reject)
       else outgoing.end(body === undefined || body instanceof Uint8Array ? body : JSON.stringify(body))
     })
@@ -150,14 +156,18 @@ export function parseObject(text: string): Readonly<Record<string, unknown>> | u
   }
 }
 
-async function readIdentity(response: IncomingMessage): Promise<{ tokenFile: string; proofs: string[] } | undefined> {
+async function readIdentity(
+  response: IncomingMessage,
+  address: string,
+): Promise<{ tokenFile: string; proofs: string[] }> {
   let text = ''
   for await (const chunk of response.setEncoding('utf8')) {
     text += chunk as string
-    if (text.length > MAX_IDENTITY_LENGTH) return undefined
+    if (text.length > MAX_IDENTITY_LENGTH) throw notAnAgent(address)
   }
   const { tokenFile, proofs } = parseObject(text) ?? {}
-  if (!Array.isArray(proofs) || !proofs.every((proof) => typeof proof === 'string')) return undefined
+  if (!Array.isArray(proofs) || !proofs.every((proof) => typeof proof === 'string'))
+    throw toNativeError(text) ?? notAnAgent(address)
   return { tokenFile: typeof tokenFile === 'string' ? tokenFile : '', proofs }
 }
 
@@ -167,4 +177,37 @@ async function readConfiguredToken(path: string): Promise<string> {
   } catch (cause) {
     throw new CliError(EXIT.usage, `HEARSAY_TOKEN_FILE cannot be read: ${errorMessage(cause)}`, { cause })
   }
+}
+
+/** Returns undefined if the text is not an error body of the native API. */
+export function toNativeError(text: string): CliError | undefined {
+  const body = parseObject(text) as Partial<ErrorResponse> | undefined
+  const { code, message }: Partial<ErrorResponse['error']> = body?.error ?? {}
+  if (typeof code !== 'string' || typeof message !== 'string') return undefined
+  return new CliError(EXIT_CODES[code] ?? EXIT.failed, escapeForTerminal(message))
+}
+
+const EXIT_CODES: Readonly<Record<string, number>> = {
+  ERR_BAD_REQUEST: EXIT.usage,
+  ERR_BAD_ADDRESS: EXIT.usage,
+  ERR_BAD_CERTIFICATE: EXIT.refused,
+  ERR_BAD_CONFIG: EXIT.usage,
+  ERR_BAD_OPTION: EXIT.usage,
+  ERR_BAD_KEY: EXIT.usage,
+  ERR_KEY_IN_USE: EXIT.refused,
+  ERR_OPERATOR_KEY: EXIT.refused,
+  ERR_NOT_CAUGHT_UP: EXIT.refused,
+  ERR_NO_SUCH_KEY: EXIT.notFound,
+  ERR_NO_SUCH_STORE: EXIT.notFound,
+  ERR_NO_SUCH_RING: EXIT.notFound,
+  ERR_EMPTY_RING: EXIT.notFound,
+  ERR_TIMEOUT: EXIT.timeout,
+  ERR_NO_SUCH_MEMBER: EXIT.notFound,
+  ERR_MEMBER_ALIVE: EXIT.refused,
+  ERR_NO_COORDINATE: EXIT.notFound,
+  ERR_READ_ONLY_PARTITION: EXIT.refused,
+  ERR_UNAVAILABLE: EXIT.partial,
+  ERR_UNAUTHORIZED: EXIT.refused,
+  ERR_FOREIGN_HOST: EXIT.refused,
+  ERR_FOREIGN_ORIGIN: EXIT.refused,
 }

@@ -1,6 +1,8 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
 import { AgentClient } from './agent-client.ts'
+import { accessFromEnvironment } from './agent-connection.ts'
+import { type ClientTls, TLS_OPTIONS } from './client-tls.ts'
 import { Output, outputMode } from './output/output.ts'
 
 /** The agent client and output writer of a command. */
@@ -10,24 +12,30 @@ export interface CommandContext {
 }
 
 /** The options that {@link addClientOptions} adds. */
-export interface ClientOptions {
+export interface ClientOptions extends ClientTls {
   readonly http?: string
   readonly json?: boolean
 }
 
 /** Adds the options shared by all commands that call an agent. */
 export function addClientOptions(command: Command): Command {
-  return command
+  command
     .option(
       '--http <HOST:PORT>',
-      `address of the agent's HTTP API (HEARSAY_HTTP_ADDR, default ${DEFAULT_HTTP_ADDRESS})`,
+      `address of the agent's HTTP API, or https://HOST:PORT (HEARSAY_HTTP_ADDR, default ${DEFAULT_HTTP_ADDRESS})`,
     )
     .option('--json', 'print JSON')
+  for (const [flags, variable, help] of TLS_OPTIONS)
+    command.addOption(new Option(flags, help).env(variable).helpGroup('HTTPS options:'))
+  return command
 }
 
 /** Creates the client and output writer from a command's options. */
-export function createContext({ http, json = false }: ClientOptions): CommandContext {
-  const configured = [http, process.env['HEARSAY_HTTP_ADDR']].find((text) => text !== undefined && text !== '')
-  const address = (configured ?? DEFAULT_HTTP_ADDRESS).replace(/^http:\/\//, '').replace(/\/+$/, '')
-  return { client: new AgentClient(address), output: new Output(outputMode(json)) }
+export function createContext({ http, json = false, ...tls }: ClientOptions): CommandContext {
+  const { HEARSAY_HTTP_ADDR, CONSUL_HTTP_ADDR, CONSUL_HTTP_SSL = '' } = process.env
+  const configured = http || HEARSAY_HTTP_ADDR || CONSUL_HTTP_ADDR || DEFAULT_HTTP_ADDRESS
+  const scheme = /^(?:1|t|true)$/i.test(CONSUL_HTTP_SSL) && !configured.includes('://') ? 'https://' : ''
+  const address = scheme + configured.replace(/^http:\/\//, '').replace(/\/+$/, '')
+  const client = new AgentClient(address, undefined, { ...accessFromEnvironment(), tls })
+  return { client, output: new Output(outputMode(json)) }
 }

@@ -76,6 +76,8 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     rejoin: settingValue(settings, 'rejoin'),
     leaveTimeoutMs: readNumber(settings, 'leaveTimeoutMs'),
     http: parseOff(settingValue<string>(settings, 'http')),
+    https: settingValue(settings, 'https'),
+    httpsTls: coerceSettings(settings.get('httpsTls'), { cert: '', key: '', clientCa: '' }),
     ui: settingValue(settings, 'ui'),
     token: readSecret(settings, 'tokenFile'),
     tokenDir: settingValue(settings, 'tokenDir'),

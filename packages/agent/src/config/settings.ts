@@ -50,6 +50,13 @@ export const SETTINGS: readonly Setting[] = [
     placeholder: 'HOST:PORT',
     help: `address of the HTTP API, or "off" (default ${DEFAULT_HTTP_ADDRESS})`,
   },
+  { key: 'https', kind: 'text', placeholder: 'HOST:PORT', help: 'address of the HTTP API over TLS (default: none)' },
+  {
+    key: 'httpsTls',
+    kind: 'map',
+    placeholder: 'KEY=FILE',
+    help: 'PEM files for --https: cert, key and, to require client certificates, clientCa; repeatable',
+  },
   { key: 'ui', kind: 'switch', placeholder: '', help: 'serve the dashboard at /ui/ of the HTTP API (default yes)' },
   {
     key: 'tokenFile',

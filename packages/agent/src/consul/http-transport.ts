@@ -117,7 +117,7 @@ export class HttpTransport {
       const permissions = this.#authorizer.permissionsOf({ query, headers, isLoopback })
       // A web page has no token, so a client with a token may use any host name.
       const hostProblem =
-        permissions.tokenName === undefined ? foreignHostProblem(headers, this.#authorizer.hosts()) : undefined
+        permissions.tokenName === undefined ? foreignHostProblem(request, this.#authorizer.hosts()) : undefined
       const problem = hostProblem
         ? `${hostProblem}: send a token, or add it to "acl.hosts"`
         : foreignOriginProblem(headers)

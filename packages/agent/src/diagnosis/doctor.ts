@@ -49,6 +49,7 @@ const OWN_CHECKS: Readonly<Record<string, string>> = {
   ERR_NO_SEED: 'ready',
   ERR_DISK_FULL: 'disk',
   ERR_FILE: 'disk',
+  ERR_BAD_CERTIFICATE: 'certificates',
   ERR_STRONG_STORE: 'strong store',
 }
 

@@ -20,7 +20,9 @@ export function handlerEnvironment(trigger: HandlerEvent, agent: HandlerAgent): 
   const prefixed = variables.flatMap(([name, value]) =>
     [`SERF_${name}`, `HEARSAY_${name}`].map((key) => [key, escapeNul(value)]),
   )
-  const { httpAddress, tokenDir } = agent
+  const { tokenDir } = agent
+  // Without a scheme, an inherited CONSUL_HTTP_SSL would make hearsay commands speak TLS to the plain port.
+  const httpAddress = agent.httpAddress?.replace(/^(?!https:)/, 'CONSUL_HTTP_SSL' in process.env ? 'http://' : '')
   return Object.fromEntries([
     ...Object.entries(inheritedEnvironment()),
     ...prefixed,

@@ -1,4 +1,5 @@
-import type { IncomingHttpHeaders } from 'node:http'
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
+import type { TLSSocket } from 'node:tls'
 import type { FastifyInstance } from 'fastify'
 import { parseIp } from 'hearsay/internal/base'
 import { RequestError } from './request-error.ts'
@@ -13,22 +14,26 @@ import { RequestError } from './request-error.ts'
  * @param hosts - Returns further host names that are allowed, such as that of a reverse proxy.
  */
 export function rejectBrowserRequests(http: FastifyInstance, hosts: () => readonly string[]): void {
-  http.addHook('onRequest', ({ headers }, _reply, done) => {
-    const [host, origin] = [foreignHostProblem(headers, hosts()), foreignOriginProblem(headers)]
+  http.addHook('onRequest', ({ headers, raw }, _reply, done) => {
+    const [host, origin] = [foreignHostProblem(raw, hosts()), foreignOriginProblem(headers)]
     if (host !== undefined) done(new RequestError(403, 'ERR_FOREIGN_HOST', `${host}, or be listed in "acl.hosts"`))
     else done(origin === undefined ? undefined : new RequestError(403, 'ERR_FOREIGN_ORIGIN', origin))
   })
 }
 
 /** Returns whether {@link rejectBrowserRequests} would accept a request. */
-export function isLocalRequest({ headers }: { readonly headers: IncomingHttpHeaders }): boolean {
-  return (foreignHostProblem(headers) ?? foreignOriginProblem(headers)) === undefined
+export function isLocalRequest(request: IncomingMessage): boolean {
+  return (foreignHostProblem(request) ?? foreignOriginProblem(request.headers)) === undefined
 }
 
-/** Describes what is wrong with the `Host` header, unless it is an IP address, localhost or one of `names`. */
-export function foreignHostProblem(headers: IncomingHttpHeaders, names: readonly string[] = []): string | undefined {
+/** Describes what is wrong with the `Host` header, unless it is an IP address, localhost, in `names` or in the certificate. */
+export function foreignHostProblem(
+  { headers, socket }: IncomingMessage,
+  names: readonly string[] = [],
+): string | undefined {
   const host = (headers.host ?? '').replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1')
   if (host === '127.0.0.1' || host === 'localhost' || names.includes(host.toLowerCase())) return undefined
+  if ('encrypted' in socket && (socket as TLSSocket).getX509Certificate()?.checkHost(host)) return undefined
   return parseIp(host) === undefined ? `the Host header "${host}" must be an IP address or localhost` : undefined
 }
 

@@ -3,15 +3,18 @@ import {
   createServer,
   type IncomingMessage,
   type RequestListener,
+  type Server,
   type ServerResponse,
   STATUS_CODES as STATUS_TEXTS,
 } from 'node:http'
 import { createRequire } from 'node:module'
 import type { Socket } from 'node:net'
 import type { ConnectionError, fastify, FastifyInstance, FastifyReply } from 'fastify'
+import type { NodeWarning } from 'hearsay'
 import { errorMessage, formatHostPort, nearest } from 'hearsay/internal/base'
 import type { ListenSetting } from '../default-address.ts'
 import { checkListenAddress, listenError } from '../listen-address.ts'
+import { type Https, TLS_HANDSHAKE } from './https.ts'
 import { setRequestDeadline } from './request-deadline.ts'
 import { type ErrorResponse, SCHEMA } from './responses.ts'
 
@@ -20,6 +23,10 @@ const BODY_LIMIT_BYTES = 131_072
 const REQUEST_TIMEOUT_MS = 30_000
 /** Go clients reuse an idle connection for 90 s. */
 const KEEP_ALIVE_MS = 120_000
+const PLAIN_TEXT = {
+  code: 'ERR_BAD_REQUEST',
+  message: 'this port serves HTTPS, but the request is plain HTTP: use https://',
+}
 const TIMED_OUT = { code: 'ERR_HTTP_REQUEST_TIMEOUT', message: 'Request timeout' }
 
 /** Handles a request before Fastify sees it, and returns whether it did. */
@@ -29,21 +36,53 @@ export type Intercept = (request: IncomingMessage, response: ServerResponse) => 
 export class HttpServer {
   readonly #setting: ListenSetting
   readonly #addRoutes: (http: FastifyInstance) => void
-  readonly #server = createServer({ keepAliveTimeout: KEEP_ALIVE_MS, requestTimeout: 0 })
+  readonly #server: Server
+  /** Unlike the server's own list, this includes connections that have not completed a TLS handshake. */
+  readonly #sockets = new Set<Socket>()
   #fastify: Promise<RequestListener> | undefined
   #address = ''
   #isClosing = false
 
-  /** @param setting - The setting that holds the address, for error messages. */
-  constructor(setting: ListenSetting, addRoutes: (http: FastifyInstance) => void, intercept: Intercept) {
+  /**
+   * @param setting - The setting that holds the address, for error messages.
+   * @param warn - Reports a client that was refused because of TLS.
+   */
+  constructor(
+    setting: ListenSetting,
+    addRoutes: (http: FastifyInstance) => void,
+    intercept: Intercept,
+    warn: (warning: NodeWarning) => void,
+    https?: Https,
+  ) {
     this.#setting = setting
     this.#addRoutes = addRoutes
+    const refuse = (code: NodeWarning['code'], reason: string, { remoteAddress: peer = 'unknown' }: Socket): void =>
+      warn({ code, message: `refused a client of the ${setting} port: ${reason}`, peer })
+    const options = { keepAliveTimeout: KEEP_ALIVE_MS, requestTimeout: 0 }
+    this.#server =
+      https?.createServer(options, REQUEST_TIMEOUT_MS, (socket) => {
+        refuse('ERR_MALFORMED', PLAIN_TEXT.message, socket)
+        sendConnectionError(PLAIN_TEXT, socket)
+      }) ?? createServer(options)
     this.#server.headersTimeout = REQUEST_TIMEOUT_MS
-    this.#server.on('clientError', (error: ConnectionError, socket: Socket) => sendConnectionError(error, socket))
-    this.#server.on(
-      'request',
-      (request, response) => intercept(request, response) || void this.#route(request, response),
+    this.#server.on('connection', (socket) =>
+      this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket))),
     )
+    this.#server.on(
+      'clientError',
+      (error: ConnectionError & { reason?: string; rawPacket?: unknown }, socket: Socket) => {
+        if (error.code?.startsWith('ERR_SSL_')) refuse('ERR_BAD_CERTIFICATE', `TLS failed (${error.reason})`, socket)
+        else if (Buffer.isBuffer(error.rawPacket) && error.rawPacket[0] === TLS_HANDSHAKE)
+          refuse('ERR_MALFORMED', 'this port serves plain HTTP, but the client speaks TLS', socket)
+        sendConnectionError(error, socket)
+      },
+    )
+    this.#server.on('request', (request, response) => {
+      const refusal = https?.refusal(request)
+      if (refusal === undefined) return void (intercept(request, response) || this.#route(request, response))
+      refuse('ERR_BAD_CERTIFICATE', refusal, request.socket)
+      sendAndClose(response, 403, 'ERR_BAD_CERTIFICATE', refusal)
+    })
   }
 
   /** The bound `host:port`. */
@@ -65,7 +104,8 @@ export class HttpServer {
 
   async close(): Promise<void> {
     this.#isClosing = true
-    await new Promise((resolve) => this.#server.close(resolve).closeAllConnections())
+    for (const socket of this.#sockets) socket.destroy()
+    await new Promise((resolve) => this.#server.close(resolve))
   }
 
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -115,8 +155,12 @@ function refuseSchemas(): never {
 
 /** Reports a failure outside of Fastify, and closes the connection. */
 export function sendInternalError(response: ServerResponse, error: unknown): void {
-  const body = JSON.stringify(errorBody('ERR_INTERNAL', errorMessage(error)))
-  response.writeHead(500, { 'content-type': 'application/json', connection: 'close' }).end(body)
+  sendAndClose(response, 500, 'ERR_INTERNAL', errorMessage(error))
+}
+
+function sendAndClose(response: ServerResponse, status: number, code: string, message: string): void {
+  const body = JSON.stringify(errorBody(code, message))
+  response.writeHead(status, { 'content-type': 'application/json', connection: 'close' }).end(body)
 }
 
 interface Route {
@@ -143,6 +187,7 @@ function noRouteMessage({ method, url }: Route, routes: readonly Route[]): strin
 /** HTTP status codes by error code. */
 const STATUS_CODES: Readonly<Record<string, number>> = {
   ERR_BAD_ADDRESS: 400,
+  ERR_BAD_CERTIFICATE: 409,
   ERR_BAD_CONFIG: 409,
   ERR_BAD_KEY: 400,
   ERR_BAD_OPTION: 400,

@@ -51,6 +51,8 @@ export interface InfoResponse extends Versioned {
   readonly http: string
   /** Null if the RPC server is disabled. */
   readonly rpc: RpcInfo | null
+  /** The address of the HTTP API over TLS, or "off". */
+  readonly https: string
   /** The address of the separate health and metrics endpoint, or "off". */
   readonly monitor: string
   /** The address of the DNS server, or "off". */

@@ -24,6 +24,7 @@ export interface MetricsText {
 /** An agent's metrics. Until the first scrape, only a few counters are maintained and prom-client is not loaded. */
 export class AgentMetrics {
   readonly requests: RequestTimer = new RequestTimer()
+  httpsExpiresAt: () => number | undefined = () => undefined
   readonly #node: HearsayNode
   readonly #dns: DnsStats
   readonly #compat: readonly CompatibleMetrics[]
@@ -75,6 +76,7 @@ export class AgentMetrics {
       stores: node.stores(),
       partition: node.partition,
       keys: node.keys.ring.length,
+      httpsExpiresAt: this.httpsExpiresAt(),
       changes: this.#changes,
       dns: this.#dns,
       requests: this.requests.all,

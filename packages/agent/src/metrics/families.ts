@@ -96,6 +96,11 @@ export const FAMILIES: readonly MetricFamily[] = [
   gauge('certificate_expiry_timestamp_seconds', 'Expiry of this node’s TLS certificate, in Unix time.', ({ stats }) =>
     stats.certificateExpiresAt === undefined ? [] : [[{}, stats.certificateExpiresAt / 1000]],
   ),
+  gauge(
+    'https_certificate_expiry_timestamp_seconds',
+    'Expiry of the HTTPS certificate, in Unix time.',
+    ({ httpsExpiresAt }) => (httpsExpiresAt === undefined ? [] : [[{}, httpsExpiresAt / 1000]]),
+  ),
   unlabeled(
     'gauge',
     'broadcast_queue_messages',

@@ -18,6 +18,8 @@ export interface Network {
   readonly hasDatagrams: boolean
   /** When the TLS certificate expires, in milliseconds since the Unix epoch. */
   readonly certificateExpiresAt: number | undefined
+  /** The lasting problems with the TLS files. */
+  readonly findings?: readonly (NodeWarning & { readonly advice: string })[] | undefined
   /** Starts delivering input. */
   listen(listener: NetworkListener): void
   /** Sends a datagram, which may be lost. */

@@ -44,6 +44,10 @@ export class FilteredNetwork implements Network {
     return this.#network.certificateExpiresAt
   }
 
+  get findings(): Network['findings'] {
+    return this.#network.findings
+  }
+
   listen(listener: NetworkListener): void {
     this.#network.listen({
       onDatagram: (bytes, source) => {

@@ -10,6 +10,7 @@ import type { SocketSettings } from './options.ts'
 import { TcpSocket } from './tcp-socket.ts'
 import type { TimerDriver } from './timer-driver.ts'
 import { AlertmanagerTransport } from './tls/alertmanager-transport.ts'
+import { certificateFindings } from './tls/credentials.ts'
 import { TlsStreams } from './tls/tls-streams.ts'
 import { UdpSocket } from './udp-socket.ts'
 
@@ -84,7 +85,11 @@ export class SocketNetwork implements Network {
   }
 
   get certificateExpiresAt(): number | undefined {
-    return this.#tls?.expiresAt
+    return this.#tls?.files.current.expiresAt
+  }
+
+  get findings(): Network['findings'] {
+    return this.#tls && certificateFindings(this.#tls.files)
   }
 
   listen(listener: NetworkListener): void {
@@ -124,7 +129,7 @@ export class SocketNetwork implements Network {
   }
 
   async #close(): Promise<void> {
-    this.#tls?.close()
+    this.#tls?.files.close()
     for (const socket of this.#sockets) socket.destroy()
     await Promise.all([this.#udp?.close(), new Promise((resolve) => this.#server.close(resolve))])
   }
@@ -138,8 +143,7 @@ export class SocketNetwork implements Network {
 
   #openTls(files: NonNullable<SocketSettings['tls']>, timeoutMs: number): TlsStreams {
     return new TlsStreams(files, timeoutMs, {
-      onBadFiles: ({ code, message }) =>
-        this.#listener?.onWarning({ code, message: `${message}; keeping the previous certificate` }),
+      onBadFiles: (warning) => this.#listener?.onWarning(warning),
       onRejected: (code, reason, peer) =>
         this.#listener?.onDrop({ code, message: `rejected a TLS connection: ${reason}`, peer }),
     })

@@ -287,6 +287,7 @@ export class NodeTransport {
       ...unsent.findings,
       ...control.findings,
       ...this.#pathMtu.findings,
+      ...(this.#network.findings ?? []),
       ...this.#pool.router.findings,
     ]
   }

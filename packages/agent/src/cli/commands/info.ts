@@ -48,6 +48,7 @@ function infoRows(info: InfoResponse): string[][] {
     ['name', info.name],
     ['address', info.address],
     ['http', info.http],
+    ['https', info.https],
     ['monitor', info.monitor],
     ['dns', info.dns],
     ['rpc', describeRpc(info.rpc)],

@@ -27,7 +27,7 @@ export async function runAgent(file: string | undefined, collected: CollectedFla
   const agent = await starting
   const { node } = agent
   const { httpAddress: http = 'off', rpcAddress: rpc = 'off', dnsAddress: dns = 'off' } = agent
-  logger.info({ member: node.name, address: node.address, http, rpc, dns }, 'agent started')
+  logger.info({ member: node.name, address: node.address, http, https: agent.httpsAddress, rpc, dns }, 'agent started')
   process.send?.({ address: node.address, http: agent.httpAddress ?? '', dns: agent.dnsAddress ?? '' })
   stopWithParent(agent)
   demo?.runWorkload(agent).catch((error: Error) => logger.warn({ reason: error.message }, 'the demo workload stopped'))

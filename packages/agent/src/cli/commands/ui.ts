@@ -12,7 +12,7 @@ export function uiCommand(): Command {
 async function run(options: ClientOptions): Promise<void> {
   const { client, output } = createContext(options)
   const token = await client.token()
-  const url = `http://${client.address}/ui/${token === undefined ? '' : `#token=${encodeURIComponent(token)}`}`
+  const url = `${client.address.replace(/^(?!https:)/, 'http://')}/ui/${token === undefined ? '' : `#token=${encodeURIComponent(token)}`}`
   const page = await fetch(url, { method: 'HEAD', signal: AbortSignal.timeout(5000) }).catch(() => undefined)
   if (page?.status === 404)
     throw new CliError(EXIT.notFound, 'this agent serves no dashboard: start it without "--ui no" or "ui: false"')

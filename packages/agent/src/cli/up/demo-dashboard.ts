@@ -52,7 +52,7 @@ export class DemoDashboard {
 
   async #serveApi(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { method, url = '', headers } = request
-    const problem = foreignHostProblem(headers) ?? foreignOriginProblem(headers)
+    const problem = foreignHostProblem(request) ?? foreignOriginProblem(headers)
     if (problem !== undefined) throw new RequestError(403, 'ERR_FOREIGN_ORIGIN', problem)
     response.setHeader('hearsay-demo', 'true') // makes the page show its controls
     if (!isOneOf(bearerToken(headers), [this.#token, this.#sessionToken]))

@@ -1,0 +1,78 @@
+import type { IncomingMessage, Server, ServerOptions } from 'node:http'
+import type { Socket } from 'node:net'
+import { type SecureContextOptions, TLSSocket } from 'node:tls'
+import { HearsayError, type NodeWarning } from 'hearsay'
+import { checkOptionTypes, type Credentials, readAuthorities, readCredentials, WatchedFiles } from 'hearsay/internal'
+import type { AgentOptions } from '../options.ts'
+
+/** The paths of the PEM files for HTTPS. They are loaded again when they are replaced, and by `agent.reload()`. */
+export interface HttpsFiles {
+  /** The server's certificate, followed by any intermediate certificates. */
+  readonly cert: string
+  /** The certificate's private key. It must not have a passphrase. */
+  readonly key: string
+  /** If set, every client needs a certificate from one of these authorities, in addition to its token. */
+  readonly clientCa?: string | undefined
+}
+
+/** The first byte that a TLS client sends. */
+export const TLS_HANDSHAKE = 0x16
+
+/** Validates `https` and its files. @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_BAD_CERTIFICATE`. */
+export function checkHttps({ https, httpsTls }: AgentOptions): void {
+  if (https === undefined && httpsTls === undefined) return
+  checkOptionTypes({ https, httpsTls }, { https: ['string'], httpsTls: ['object'] })
+  if (https === undefined || httpsTls?.cert === undefined || httpsTls.key === undefined)
+    throw new HearsayError('ERR_BAD_OPTION', 'HTTPS needs an address in "https", and "cert" and "key" in "httpsTls"')
+  checkOptionTypes(httpsTls, { cert: ['string'], key: ['string'], clientCa: ['string'] })
+  readFiles(httpsTls)
+}
+
+function readFiles({ cert, key, clientCa }: HttpsFiles): Credentials & SecureContextOptions {
+  return {
+    ...readCredentials({ cert, key }),
+    ...(clientCa !== undefined && { ca: readAuthorities(clientCa) }),
+    // Node.js considers a resumed session authorized, even if its client never had a certificate.
+    secureOptions: process.getBuiltinModule('node:crypto').constants.SSL_OP_NO_TICKET,
+  }
+}
+
+/** The TLS side of the HTTPS port. */
+export class Https {
+  readonly files: WatchedFiles<Credentials>
+  readonly #needsCertificate: boolean
+
+  /** @throws {HearsayError} `ERR_BAD_CERTIFICATE`. */
+  constructor(files: HttpsFiles, warn: (warning: NodeWarning) => void) {
+    this.files = new WatchedFiles(Object.values(files), () => readFiles(files), warn)
+    this.#needsCertificate = files.clientCa !== undefined
+  }
+
+  /** @param onPlainText - Gets the connections of clients that do not speak TLS. */
+  createServer(options: ServerOptions, timeoutMs: number, onPlainText: (socket: Socket) => void): Server {
+    let loaded = this.files.current
+    // A failed handshake would not tell a client what is wrong with its certificate, so `refusal()` checks it.
+    const tls = { requestCert: this.#needsCertificate, rejectUnauthorized: false, handshakeTimeout: timeoutMs }
+    const server = process.getBuiltinModule('node:https').createServer({ ...options, ...loaded, ...tls })
+    const [startTls] = server.listeners('connection') as [(socket: Socket) => void]
+    return server.off('connection', startTls).on('connection', (socket: Socket) => {
+      const destroy = (): void => void socket.destroy()
+      socket.setTimeout(timeoutMs, destroy).on('error', destroy)
+      socket.once('data', (bytes: Buffer) => {
+        if (bytes[0] !== TLS_HANDSHAKE) return onPlainText(socket)
+        socket.setTimeout(0).pause().unshift(bytes)
+        if (loaded !== this.files.current) server.setSecureContext((loaded = this.files.current))
+        startTls.call(server, socket)
+      })
+    })
+  }
+
+  /** Describes why the client's certificate is not accepted, if it is not. */
+  refusal({ socket }: IncomingMessage): string | undefined {
+    if (!this.#needsCertificate || (socket instanceof TLSSocket && socket.authorized)) return undefined
+    const advice = 'set CONSUL_CLIENT_CERT and CONSUL_CLIENT_KEY to a valid certificate from the agent’s "clientCa"'
+    const { authorizationError } = socket as TLSSocket
+    const isMissing = (socket as TLSSocket).getPeerCertificate()?.raw === undefined
+    return `the client certificate is ${isMissing ? 'missing' : `not accepted (${String(authorizationError)})`}: ${advice}`
+  }
+}
