@@ -1,7 +1,10 @@
+import type { IncomingMessage } from 'node:http'
 import type { NodeWarning } from 'hearsay'
 import { certificateFindings, WarningRateLimiter } from 'hearsay/internal'
 import { AgentAccess } from './access/agent-access.ts'
+import { logEvictions } from './clients/client-connection.ts'
 import { ConsulApi } from './consul/consul-api.ts'
+import { queryOf } from './consul/router.ts'
 import type { ConsulTarget } from './consul/target.ts'
 import { DEFAULT_HTTP_ADDRESS } from './default-address.ts'
 import { sourcesOf } from './faults.ts'
@@ -58,14 +61,20 @@ export class AgentServers {
     const limiter = new WarningRateLimiter(Date.now)
     const warn = (warning: NodeWarning): void =>
       void (limiter.allows({ ...warning, code: warning.message }) && log(warning))
+    const clients = {
+      tokenNameOf: ({ url = '', headers }: IncomingMessage) =>
+        this.consul.acl.tokenNameOf({ query: queryOf(url), headers }, this.access),
+      onEvicted: logEvictions(target.log),
+      warn,
+    }
     this.tls = options.httpsTls && new Https(options.httpsTls, log)
     sourcesOf(target.node).push(() => (this.tls === undefined ? [] : certificateFindings(this.tls.files)))
-    this.#api = options.http === false ? undefined : new HttpServer('http', addAll, intercept, warn)
-    this.#https = this.tls && new HttpServer('https', addAll, intercept, warn, this.tls)
+    this.#api = options.http === false ? undefined : new HttpServer('http', addAll, intercept, clients)
+    this.#https = this.tls && new HttpServer('https', addAll, intercept, clients, this.tls)
     this.#monitor =
       options.monitor === undefined
         ? undefined
-        : new HttpServer('monitor', (http) => addMonitorRoutes(http, target), serveMonitor, warn)
+        : new HttpServer('monitor', (http) => addMonitorRoutes(http, target), serveMonitor, clients)
     this.#rpc = options.rpc === undefined || options.rpc === false ? undefined : new RpcServer(target, this.access)
   }
 

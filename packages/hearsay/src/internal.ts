@@ -54,6 +54,11 @@ export { hasValue } from './protocols/state/store/record.ts'
 export { type Credentials, certificateFindings, readAuthorities, readCredentials } from './platform/tls/credentials.ts'
 export { WatchedFiles } from './platform/tls/watched-files.ts'
 
+// The budgets of the agent's ports
+export { socketShare } from './platform/file-limit.ts'
+export { HandshakeGate } from './platform/tls/handshake-gate.ts'
+export { type Slot, SocketBudget } from './transport/socket-budget.ts'
+
 // Runtime utilities
 export { fileError } from './host/file-error.ts'
 export { BoundedStream } from './node/bounded-stream.ts'

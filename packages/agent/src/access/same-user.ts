@@ -2,12 +2,16 @@ import { readFile } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { endianness } from 'node:os'
 import { isLoopback, parseIp } from 'hearsay/internal/base'
+import { shareReads } from '../shared-reads.ts'
 
 /** The kernel reports this id for every user that is not mapped into the reader's user namespace. */
 const OVERFLOW_USER = 65_534
 /** The kernel's table is not a snapshot: a row can be skipped while other connections open and close. */
 const ATTEMPTS = 3
 const IPV4_MAPPED_PREFIX = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]
+
+/** A table can have megabytes, and anybody can cause a read by connecting. */
+const readTable = shareReads((table: string) => readFile(`/proc/net/${table}`, 'latin1').catch(() => ''))
 
 /**
  * Returns whether the client of a loopback connection runs as the same OS user as this process, according to the
@@ -33,7 +37,7 @@ export async function isSameUser(socket: Socket): Promise<boolean> {
 
 /** Returns the user that has the socket open. A closed socket stays listed for a while, as root's and with inode 0. */
 async function findOwner(table: 'tcp' | 'tcp6', ends: string): Promise<number | undefined> {
-  const text = await readFile(`/proc/net/${table}`, 'latin1').catch(() => '')
+  const text = await readTable(table)
   const at = text.indexOf(ends)
   if (at < 0) return undefined
   const [_state, _queues, _timer, _retransmits, user, _timeout, inode] = text

@@ -139,6 +139,13 @@ export class Acl {
     }
   }
 
+  /** Returns the name of the token that a request presents, if that token is valid. */
+  tokenNameOf(request: Pick<ConsulRequest, 'query' | 'headers'>, access: OwnTokens): string | undefined {
+    const token = tokenOf(request)
+    if (token === '') return undefined
+    return (access.hasToken(token) ? OWNER : this.#tokens.get(sha256(token))?.remote)?.tokenName
+  }
+
   /** @throws ConsulError 403 for an unknown token. */
   permissionsOf(request: Pick<ConsulRequest, 'query' | 'headers' | 'isLoopback'>, access: OwnTokens): Permissions {
     const token = tokenOf(request)

@@ -1,3 +1,4 @@
+import { takeTurn } from '../clients/turns.ts'
 import { TurnQueue } from '../turn-queue.ts'
 import { durationParam, isConsistentRead, uint64Param } from './query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse } from './route.ts'
@@ -18,7 +19,6 @@ export interface Contact {
   readonly lastContactMs: number
 }
 
-const MAX_WAITERS = 10_000
 const DEFAULT_WAIT_MS = 300_000
 const MAX_WAIT_MS = 600_000
 /** Changes within this time of each other are reported in one response. */
@@ -45,7 +45,7 @@ export class BlockingQueries {
    * Headers that `read` returns take precedence. An index that is too high does not block, because it comes from another
    * agent, and says nothing about what this agent has reported.
    *
-   * @throws ConsulError 400 for invalid parameters; 429 if too many requests are waiting.
+   * @throws ConsulError 400 for invalid parameters.
    */
   async run(
     request: ConsulRequest,
@@ -74,7 +74,7 @@ export class BlockingQueries {
   /**
    * Resolves when `hasChanged` is true, `?wait` has passed, the client has disconnected or the agent is stopping.
    *
-   * @throws ConsulError 400 for an invalid `?wait`; 429 if too many requests are waiting.
+   * @throws ConsulError 400 for an invalid `?wait`, or the reason for which the request was aborted.
    */
   async wait(
     request: ConsulRequest,
@@ -99,8 +99,10 @@ export class BlockingQueries {
     try {
       while (!state.isOver && !(await hasChanged())) {
         if (!state.isDirty && !state.isOver) await this.#park((resolve) => (resume = resolve))
+        await takeTurn(request.client, signal)
         state.isDirty = false
       }
+      if (signal.reason instanceof ConsulError) throw signal.reason // nobody would read the response
     } finally {
       clearTimeout(deadline)
       this.#woken.delete(recheck)
@@ -110,8 +112,6 @@ export class BlockingQueries {
   }
 
   async #park(executor: (resolve: () => void) => void): Promise<void> {
-    if (this.#waiters >= MAX_WAITERS)
-      throw new ConsulError(429, `This agent already has ${MAX_WAITERS} blocking queries: try again later`)
     this.#waiters++
     await new Promise<void>(executor)
     this.#waiters--

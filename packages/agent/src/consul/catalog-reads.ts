@@ -62,17 +62,17 @@ export class CatalogReads {
     const { id, watchers } = this.#stateOf(view)
     const key = cacheKey(id, path, request)
     const subscribe: Subscribe = (wake) => watchers.add(dependency, wake)
-    let latest: Rendered
-    const index = async (): Promise<number> => {
-      const viewIndex = dependency === 'all' ? view.index : view.indexOf(dependency)
-      latest = await this.#cached(key, viewIndex, () => renderBody(view, request, render))
-      return latest.index
-    }
+    // A waiting request keeps no body: only the cache does, which is bounded.
+    const latest = (): Promise<Rendered> =>
+      this.#cached(key, dependency === 'all' ? view.index : view.indexOf(dependency), () =>
+        renderBody(view, request, render),
+      )
+    const index = async (): Promise<number> => (await latest()).index
     return this.#blocking.run(request, { index, subscribe }, async () => {
       const near = request.query.get('near')
       const { json, isFilteredByAcl } = near
         ? await renderBody(view, request, render, this.#distanceFrom(near))
-        : latest
+        : await latest()
       return { json, headers: aclFilterHeader(isFilteredByAcl) }
     })
   }

@@ -1,6 +1,6 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { assertWithinStepLimit, compileExpression } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
+import { SLICE_MS, takeTurn } from '../clients/turns.ts'
 import { type Expression, filterError, type Match, parseFilter } from './filter-parser.ts'
 import { ConsulError, type ConsulRequest } from './route.ts'
 
@@ -12,38 +12,39 @@ export type FilterShape = string | number | boolean | readonly FilterShape[] | {
 
 type Predicate = (value: unknown) => boolean
 
-const SLICE_MS = 5
 const MAX_EVALUATION_MS = 2000
-/** The event loop is blocked while one item is evaluated, so its time and the length of matched text are limited. */
-const MAX_ITEM_MS = 250
 const MAX_SUBJECT_LENGTH = 8192
+/** The event loop is blocked while one item is evaluated. This is the costliest expression on the longest text. */
+const MAX_ITEM_STEPS = 1000 * MAX_SUBJECT_LENGTH
 
 /** Returns the items that match the request's `?filter`. @throws ConsulError 400 for an invalid filter. */
 export async function applyFilter<T>(
-  request: Pick<ConsulRequest, 'query'>,
+  request: Pick<ConsulRequest, 'query' | 'client'>,
   items: readonly T[],
   shape: FilterShape,
 ): Promise<readonly T[]> {
   const text = request.query.get('filter')
   if (!text) return items
   const patterns: { readonly expression: string }[] = []
-  let [sliceStart, spentMs] = [0, 0]
+  let [itemSteps, spentMs] = [0, 0]
   const test = compile(parseFilter(text), shape, (expression) => {
     const matches = compileRegex(expression, patterns)
+    const steps = assertWithinStepLimit([{ expression }])
     return (value) => {
-      if (String(value).length > MAX_SUBJECT_LENGTH || performance.now() - sliceStart > MAX_ITEM_MS)
-        throw tooExpensive()
+      const { length } = String(value)
+      if (length > MAX_SUBJECT_LENGTH || (itemSteps += steps * length) > MAX_ITEM_STEPS) throw tooExpensive()
       return matches(String(value))
     }
   })
   const selected: T[] = []
-  sliceStart = performance.now()
+  let sliceStart = performance.now()
   for (const item of items) {
+    itemSteps = 0
     if (test(item)) selected.push(item)
     const ms = performance.now() - sliceStart
     if (ms < SLICE_MS) continue
     if ((spentMs += ms) > MAX_EVALUATION_MS) throw tooExpensive()
-    await nextTurn() // lets the agent answer probes
+    await takeTurn(request.client, undefined, true)
     sliceStart = performance.now()
   }
   return selected

@@ -7,6 +7,7 @@ import { gunzipSync } from 'node:zlib'
 import { KeyedListeners } from 'hearsay/internal/base'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { AgentAccess } from '../access/agent-access.ts'
+import { serveClients } from '../http/serve-clients.ts'
 import { RecentLog } from '../log/recent-log.ts'
 import { RequestTimer } from '../metrics/request-times.ts'
 import { Acl } from './acl.ts'
@@ -26,9 +27,11 @@ async function serve(handle: ConsulRoute['handle'], address = '127.0.0.1', acl =
   const access = new AgentAccess({})
   const authorizer = { hosts: () => [], permissionsOf: (request: ConsulRequest) => acl.permissionsOf(request, access) }
   const transport = new HttpTransport(router, new RequestTimer(), authorizer)
-  const server = createServer((request, response) => transport.serve(request, response))
+  const server = createServer()
   const sockets: Socket[] = []
   server.on('connection', (socket) => sockets.push(Object.defineProperty(socket, 'remoteAddress', { value: address })))
+  const policy = { tokenNameOf: () => undefined, onEvicted: () => {} }
+  serveClients(server, policy, (request, response) => transport.serve(request, response))
   await once(server.listen({ port: 0, host: '127.0.0.1', backlog: 2000 }), 'listening')
   onTestFinished(() => server.close().closeAllConnections())
   const send = (text: string): Socket => {
@@ -63,7 +66,7 @@ describe('the HTTP transport of the Consul-compatible API', () => {
     send(head('GET /x/')).pause()
     while (!sockets[0]?.writableLength) await nextTurn()
     const answer = ask(head('PUT /x/', 'Content-Length: 10'))
-    while (!sockets[1]?.bytesRead) await nextTurn()
+    while (vi.getTimerCount() < 2) await nextTurn()
     vi.advanceTimersByTime(30_000)
     expect(sockets[0].destroyed).toBe(true)
     expect(await answer).toMatch(/^HTTP\/1.1 408/)
@@ -84,19 +87,10 @@ describe('the HTTP transport of the Consul-compatible API', () => {
     const response = await buffer(send(head('GET /x/', 'Accept-Encoding: gzip', 'Connection: close')))
     expect(String(gunzipSync(response.subarray(response.indexOf('\r\n\r\n') + 4))).trim()).toBe('kv:public/:read')
   })
-
-  it('limits the connections of a remote client', async () => {
-    const { ask, sockets } = await serve(() => ({}), '10.0.0.9')
-    const status = async (): Promise<string> => (await ask(head('GET /x/'))).slice(9, 12)
-    expect(new Set(await Promise.all(Array.from({ length: 1000 }, status)))).toEqual(new Set(['200']))
-    expect(await status()).toBe('429')
-    await Promise.all(sockets.slice(0, 2).map((socket) => once(socket.destroy(), 'close')))
-    expect(await status()).toBe('200')
-  })
 })
 
 describe('blocking queries', () => {
-  it('admits 10,000 waiters, and wakes them over many turns of the event loop', async () => {
+  it('wakes 10,000 waiters over many turns of the event loop', async () => {
     const blocking = new BlockingQueries(() => ({ isConnected: true, lastContactMs: 0 }))
     const watchers = new KeyedListeners<string>()
     let index = 5
@@ -109,8 +103,7 @@ describe('blocking queries', () => {
       )
     }
     const waiting = Array.from({ length: 10_000 }, () => run(5))
-    await nextTurn()
-    await expect(run(5)).rejects.toMatchObject({ status: 429 })
+    while (blocking.waiters < 10_000) await nextTurn()
     await expect(run(4)).resolves.toMatchObject({ headers: { 'X-Consul-Index': '5' } })
     index++
     watchers.notify('key')

@@ -3,10 +3,9 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:
 import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { isLoopback as isLoopbackIp, parseIp } from 'hearsay/internal/base'
+import { ClientConnection } from '../clients/client-connection.ts'
 import { foreignHostProblem, foreignOriginProblem } from '../http/browser-guard.ts'
 import type { RequestTimer } from '../metrics/request-times.ts'
-import { CHECK_HEADER } from '../services/probes/probe.ts'
 import { responseBody } from './response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute, type Permissions } from './route.ts'
 import { checkBodySize, type ConsulRouter, errorResponse, queryOf, type RouteMatch, routeOf } from './router.ts'
@@ -18,20 +17,11 @@ export interface Authorizer {
   permissionsOf(request: Pick<ConsulRequest, 'query' | 'headers' | 'isLoopback'>): Permissions
 }
 
-interface Connection {
-  isLoopback: boolean
-  /** Whether its client already had the maximum number of connections. */
-  readonly isExcess: boolean
-  /** Shared by the connection's requests, because creating a signal costs as much as answering from a cache. */
-  readonly closed: AbortController
-  /** The requests whose responses have not been sent completely. */
-  requests: number
-}
-
 /** The time allowed for receiving a request's body, and for a client to accept a response. */
 const TRANSFER_TIMEOUT_MS = 30_000
-const MAX_PIPELINED_REQUESTS = 32
-const MAX_CONNECTIONS_PER_CLIENT = 1000
+/** A chunk of one byte takes a hundred bytes of memory, so chunks are joined. */
+const MAX_CHUNKS = 256
+const DISCONNECTED = new ConsulError(499, 'The client has disconnected')
 const SHUTDOWN_GRACE_MS = 1000
 const MIN_GZIP_BYTES = 1024
 const NO_BODY = Buffer.alloc(0)
@@ -40,10 +30,9 @@ const NO_BODY = Buffer.alloc(0)
 export class HttpTransport {
   readonly #router: ConsulRouter
   readonly #authorizer: Authorizer
-  readonly #connections = new Map<Socket, Connection>()
+  /** One for all requests of a connection, because creating a signal costs as much as answering from a cache. */
+  readonly #closed = new Map<Socket, AbortController>()
   readonly #timer: RequestTimer
-  /** The number of connections from each address other than loopback. */
-  readonly #clients = new Map<string, number>()
   #handling = 0
   #isClosing = false
 
@@ -57,54 +46,34 @@ export class HttpTransport {
   serve(request: IncomingMessage, response: ServerResponse): boolean {
     const match = this.#router.match(request.url ?? '')
     if (match === undefined) return false
-    const connection = this.#connectionOf(request.socket)
-    if (++connection.requests > MAX_PIPELINED_REQUESTS) request.socket.destroy()
-    else void this.#respond(request, response, match, connection).catch(() => response.destroy())
+    void this.#respond(request, response, match).catch(() => response.destroy())
     return true
   }
 
   /** Answers the requests that are waiting, and refuses new ones. */
   async close(): Promise<void> {
     this.#isClosing = true
-    for (const { closed } of this.#connections.values()) closed.abort()
+    for (const closed of this.#closed.values()) closed.abort()
     for (let ms = 0; this.#handling > 0 && ms < SHUTDOWN_GRACE_MS; ms += 5) await sleep(5)
   }
 
-  #connectionOf(socket: Socket): Connection {
-    const known = this.#connections.get(socket)
-    if (known !== undefined) return known
-    const address = (socket.remoteAddress ?? '').replace(/^::ffff:/, '')
-    const ip = parseIp(address)
-    const isLocal = ip !== undefined && isLoopbackIp(ip)
-    const isExcess = !isLocal && this.#countClient(address, 1) > MAX_CONNECTIONS_PER_CLIENT
-    const connection = { isLoopback: isLocal, isExcess, closed: new AbortController(), requests: 0 }
-    setMaxListeners(0, connection.closed.signal)
-    this.#connections.set(socket, connection)
+  #signalOf(socket: Socket): AbortSignal {
+    const known = this.#closed.get(socket)
+    if (known !== undefined) return known.signal
+    const closed = new AbortController()
+    setMaxListeners(0, closed.signal)
+    this.#closed.set(socket, closed)
     socket.once('close', () => {
-      this.#connections.delete(socket)
-      if (!isLocal) this.#countClient(address, -1)
-      connection.closed.abort()
+      this.#closed.delete(socket)
+      closed.abort(DISCONNECTED)
     })
-    return connection
+    return closed.signal
   }
 
-  #countClient(address: string, change: number): number {
-    const count = (this.#clients.get(address) ?? 0) + change
-    if (count === 0) this.#clients.delete(address)
-    else this.#clients.set(address, count)
-    return count
-  }
-
-  async #respond(
-    request: IncomingMessage,
-    response: ServerResponse,
-    match: RouteMatch,
-    connection: Connection,
-  ): Promise<void> {
-    const { method = '', url = '', headers } = request
-    // A remote client can register a check of this port, whose body can hold further requests.
-    if (CHECK_HEADER in headers) connection.isLoopback = false
-    const { isLoopback, closed } = connection
+  async #respond(request: IncomingMessage, response: ServerResponse, match: RouteMatch): Promise<void> {
+    const { method = '', url = '', headers, socket } = request
+    const { isLoopback, client } = ClientConnection.of(socket)
+    const signal = this.#signalOf(socket)
     const hasBody = headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0'
     const query = queryOf(url)
     const startedAt = performance.now()
@@ -112,8 +81,6 @@ export class HttpTransport {
     this.#handling++
     try {
       if (this.#isClosing) throw new ConsulError(503, 'The agent is shutting down')
-      if (connection.isExcess)
-        throw new ConsulError(429, `Your address has more than ${MAX_CONNECTIONS_PER_CLIENT} connections to this agent`)
       const permissions = this.#authorizer.permissionsOf({ query, headers, isLoopback })
       // A web page has no token, so a client with a token may use any host name.
       const hostProblem =
@@ -123,7 +90,7 @@ export class HttpTransport {
         : foreignOriginProblem(headers)
       if (problem !== undefined) throw new ConsulError(403, `Permission denied: ${problem}`)
       const body = hasBody ? await readBody(request, routeOf(match, method)) : NO_BODY
-      const call = { method, url, headers, body, isLoopback, permissions, signal: closed.signal }
+      const call = { method, url, headers, body, isLoopback, client, permissions, signal }
       result = await this.#router.dispatch(call, match)
     } catch (error) {
       result = errorResponse(error)
@@ -131,9 +98,9 @@ export class HttpTransport {
     }
     try {
       const mayCompress = !isLoopback && /\bgzip\b(?!;q=0(?:$|,))/.test(headers['accept-encoding'] ?? '')
-      if (this.#isClosing || connection.isExcess) response.shouldKeepAlive = false
+      if (this.#isClosing) response.shouldKeepAlive = false
       this.#timer.add(match.routes[0]?.path ?? '', method, String(result.status ?? 200), performance.now() - startedAt)
-      await send(response, result, query.has('pretty'), mayCompress, () => connection.requests--)
+      await send(response, result, query.has('pretty'), mayCompress)
     } finally {
       this.#handling--
     }
@@ -153,7 +120,7 @@ function readBody(request: IncomingMessage, route: ConsulRoute | undefined): Pro
     request.on('data', (chunk: Buffer) => {
       try {
         checkBodySize(route, (bytes += chunk.length))
-        chunks.push(chunk)
+        if (chunks.push(chunk) > MAX_CHUNKS) chunks.push(Buffer.concat(chunks.splice(0)))
       } catch (error) {
         reject(error)
       }
@@ -183,7 +150,6 @@ async function send(
   result: ConsulResponse,
   isPretty: boolean,
   mayCompress: boolean,
-  onSent: () => void,
 ): Promise<void> {
   const { status = 200 } = result
   let { body, type } = responseBody(result, isPretty)
@@ -193,9 +159,11 @@ async function send(
   if (!(body instanceof Uint8Array)) {
     const stream = body
     response.writeHead(status, headers).flushHeaders()
-    response.once('close', () => stream.destroy()).once('finish', onSent)
+    response.once('close', () => stream.destroy())
     return void stream.once('error', () => response.destroy()).pipe(response)
   }
+  if (response.destroyed) return
+  response.once('close', ClientConnection.of(response.req.socket).chargeSharedOutput(body))
   if (mayCompress && body.length > MIN_GZIP_BYTES) {
     const pending = compressed.get(body) ?? gzip(body)
     compressed.set(body, pending)
@@ -203,7 +171,7 @@ async function send(
     Object.assign(headers, { 'Content-Encoding': 'gzip', Vary: 'Accept-Encoding' })
   }
   headers['Content-Length'] = body.length
-  response.writeHead(status, headers).end(body, onSent)
+  response.writeHead(status, headers).end(body)
   if (response.writableLength === 0 || response.destroyed) return
   const timer = setTimeout(() => response.destroy(), TRANSFER_TIMEOUT_MS).unref()
   response.once('close', () => clearTimeout(timer))

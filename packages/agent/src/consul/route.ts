@@ -23,6 +23,8 @@ export interface ConsulRequest {
   readonly headers: Readonly<Record<string, string | string[] | undefined>>
   readonly body: Buffer
   readonly isLoopback: boolean
+  /** Whose turns its work takes. Requests from other datacenters share theirs. */
+  readonly client?: string | undefined
   readonly permissions: Permissions
   /** Aborted when the client disconnects or the agent stops. It outlives the request: remove your listeners. */
   readonly signal: AbortSignal

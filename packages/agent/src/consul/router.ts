@@ -116,8 +116,7 @@ function describeMethods({ routes }: RouteMatch, method: string): ConsulResponse
 }
 
 function toRequest(call: ConsulCall, encodedRest: string): ConsulRequest {
-  const { method, url, headers, body, isLoopback, permissions, signal } = call
-  return { method, url, headers, body, isLoopback, permissions, signal, rest: decode(encodedRest), query: queryOf(url) }
+  return { ...call, rest: decode(encodedRest), query: queryOf(call.url) }
 }
 
 function decode(text: string): string {

@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { decode, encode, streamEncode } from 'dns-packet'
-import { CatalogTable } from 'hearsay/internal'
+import { CatalogTable, socketShare } from 'hearsay/internal'
 import { randomInt, Rng } from 'hearsay/internal/base'
 import type { HealthCheck, HealthStatus, NodeDescription, Service } from 'hearsay/plugins'
 import { afterEach, describe, expect, it, vi } from 'vitest'
@@ -443,7 +443,7 @@ describe('TCP', () => {
   it('closes the least recently used of too many connections', async () => {
     const { open, ask, server } = await start()
     const [active, idle] = [await open(), await open()]
-    for (let i = 2; i < 1024; i++) await open()
+    for (let i = 2; i < Math.min(4096, socketShare('anonymous')); i++) await open()
     active.write(query('a.node.consul'))
     await once(active, 'data')
     expect((await ask('a.node.consul', 'A', { tcp: true })).rcode).toBe('NOERROR')

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import type { Logger } from 'hearsay'
 import { errorMessage, formatHostPort, isLoopback, parseIp } from 'hearsay/internal/base'
+import { ClientConnection, logEvictions, type OnEvicted } from '../clients/client-connection.ts'
 import { checkListenAddress, listenError } from '../listen-address.ts'
 import type { DnsSettings } from './dns-options.ts'
 import { type Answer, decodeQuery, type DnsStatus, encodeResponse, MAX_MESSAGE_BYTES, type Query } from './message.ts'
@@ -22,7 +23,6 @@ export interface DnsStats {
   readonly dropped: Record<'not_a_query' | 'send_failed' | 'too_many_connections', number>
 }
 
-const MAX_CONNECTIONS = 1024
 const MIN_UDP_BYTES = 512
 const BIND_ATTEMPTS = 10
 /** Never fits, so the response has the TC flag. */
@@ -43,7 +43,7 @@ export class DnsServer {
   readonly #settings: DnsSettings
   readonly #logger: Logger | undefined
   readonly #limits: UdpLimits
-  /** Least recently used first. */
+  readonly #onEvicted: OnEvicted
   readonly #connections = new Set<Socket>()
   #listeners: { readonly udp: UdpSocket; readonly tcp: Server } | undefined
   #address: string | undefined
@@ -53,6 +53,11 @@ export class DnsServer {
     this.#settings = settings
     this.#logger = logger
     this.#limits = new UdpLimits(settings.rateLimit)
+    const log = logEvictions(logger)
+    this.#onEvicted = (reason, client) => {
+      this.stats.dropped.too_many_connections++
+      log(reason, client)
+    }
   }
 
   /** The domain below which it answers, such as `consul`. */
@@ -123,19 +128,11 @@ export class DnsServer {
     else if (response !== undefined) send(response)
   }
 
-  /** Closes the least recently used connection if there are too many, so that idle clients cannot lock others out. */
   #accept(socket: Socket): void {
-    const [oldest] = this.#connections
-    if (oldest !== undefined && this.#connections.size >= MAX_CONNECTIONS) {
-      this.#connections.delete(oldest.destroy())
-      this.stats.dropped.too_many_connections++
-    }
+    const connection = new ClientConnection(socket, this.#onEvicted)
     this.#connections.add(socket)
     socket.once('close', () => this.#connections.delete(socket))
-    void serveConnection(socket, (message) => {
-      if (this.#connections.delete(socket)) this.#connections.add(socket)
-      return this.#respond(message, undefined)
-    })
+    void serveConnection(socket, connection, (message) => this.#respond(message, undefined))
   }
 
   #respond(packet: Buffer, udpSource: string | undefined): Buffer | Promise<Buffer> | undefined {

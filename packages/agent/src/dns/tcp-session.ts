@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
-import { setImmediate } from 'node:timers/promises'
+import type { ClientConnection } from '../clients/client-connection.ts'
 
 /** Returns the response to a message, or undefined if it is not a query. */
 export type Responder = (message: Buffer) => Buffer | Promise<Buffer> | undefined
@@ -12,11 +12,14 @@ const IDLE_TIMEOUT_MS = 10_000
  * Answers the queries on a TCP connection until it ends. Queries may be pipelined, and one that waits for another
  * datacenter does not delay the others. Nothing more is read from a client that does not read its responses.
  */
-export async function serveConnection(socket: Socket, respond: Responder): Promise<void> {
+export async function serveConnection(socket: Socket, connection: ClientConnection, respond: Responder): Promise<void> {
   const idle = setTimeout(() => socket.destroy(), IDLE_TIMEOUT_MS)
   socket.on('error', () => {}).once('close', () => clearTimeout(idle))
-  const send = (response: Buffer): void =>
-    void socket.write(Buffer.concat([Uint8Array.of(response.length >> 8, response.length), response]))
+  const send = (response: Buffer): void => {
+    const message = Buffer.concat([Uint8Array.of(response.length >> 8, response.length), response])
+    socket.write(message, () => connection.chargeOutput())
+    connection.chargeOutput()
+  }
   const waiting = new Set<Promise<unknown>>()
   let pending: Buffer = Buffer.alloc(0)
   try {
@@ -33,7 +36,8 @@ export async function serveConnection(socket: Socket, respond: Responder): Promi
           waiting.add(sent)
         } else send(response)
         if (socket.writableNeedDrain) await once(socket, 'drain')
-        await setImmediate() // a burst of queries must not delay gossip
+        if (pending.length === 0) connection.onAnswered()
+        else await connection.takeTurn()
       }
     }
     await Promise.all(waiting)

@@ -17,6 +17,7 @@ import { checkListenAddress, listenError } from '../listen-address.ts'
 import { type Https, TLS_HANDSHAKE } from './https.ts'
 import { setRequestDeadline } from './request-deadline.ts'
 import { type ErrorResponse, SCHEMA } from './responses.ts'
+import { type ClientPolicy, serveClients } from './serve-clients.ts'
 
 const BODY_LIMIT_BYTES = 131_072
 /** The time allowed for receiving the headers of a request, and for its body. */
@@ -45,19 +46,19 @@ export class HttpServer {
 
   /**
    * @param setting - The setting that holds the address, for error messages.
-   * @param warn - Reports a client that was refused because of TLS.
+   * @param clients - Its `warn` reports a client that was refused because of TLS.
    */
   constructor(
     setting: ListenSetting,
     addRoutes: (http: FastifyInstance) => void,
     intercept: Intercept,
-    warn: (warning: NodeWarning) => void,
+    clients: ClientPolicy & { warn(warning: NodeWarning): void },
     https?: Https,
   ) {
     this.#setting = setting
     this.#addRoutes = addRoutes
     const refuse = (code: NodeWarning['code'], reason: string, { remoteAddress: peer = 'unknown' }: Socket): void =>
-      warn({ code, message: `refused a client of the ${setting} port: ${reason}`, peer })
+      clients.warn({ code, message: `refused a client of the ${setting} port: ${reason}`, peer })
     const options = { keepAliveTimeout: KEEP_ALIVE_MS, requestTimeout: 0 }
     this.#server =
       https?.createServer(options, REQUEST_TIMEOUT_MS, (socket) => {
@@ -77,7 +78,7 @@ export class HttpServer {
         sendConnectionError(error, socket)
       },
     )
-    this.#server.on('request', (request, response) => {
+    serveClients(this.#server, clients, (request, response) => {
       const refusal = https?.refusal(request)
       if (refusal === undefined) return void (intercept(request, response) || this.#route(request, response))
       refuse('ERR_BAD_CERTIFICATE', refusal, request.socket)

@@ -82,7 +82,7 @@ export interface RpcInfo {
   readonly address: string
   /** The number of connected clients. */
   readonly clients: number
-  /** The number of connections rejected at the client limit. */
+  /** The number of connections that were closed to make room for others. */
   readonly rejected: number
   /** The number of events and log lines dropped for slow clients. */
   readonly lost: number

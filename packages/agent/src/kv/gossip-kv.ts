@@ -3,7 +3,7 @@ import type { StrongRange } from 'hearsay/plugins'
 import { ConsulError } from '../consul/route.ts'
 import { ChangeIndex } from './change-index.ts'
 import { decodeValue, encodeValue, type KvEntry, type Listing, type Watchable } from './entry.ts'
-import { shareReads } from './shared-reads.ts'
+import { shareReads } from '../shared-reads.ts'
 
 /** The name of the replicated store that holds the keys of agents without a strong store. */
 export const KV_STORE = 'consul-kv'

@@ -5,7 +5,7 @@ import type { StrongEntry, StrongOperation, StrongRange, StrongStore } from 'hea
 import { toKvEntry } from './commit-plan.ts'
 import { encodeValue, type Listing, type Watchable } from './entry.ts'
 import { retryConflicts } from './retry.ts'
-import { shareReads } from './shared-reads.ts'
+import { shareReads } from '../shared-reads.ts'
 import { FOLDERS, MAX_OPERATIONS, readAll, readKeys, StrongReader } from './strong-reader.ts'
 
 /** The settings of a new session. */

@@ -6,7 +6,7 @@ import type { KvEntry, Listing, Watchable } from './entry.ts'
 import { evaluate, isTreeVerb, type KvOperation, type KvState, type Outcome } from './operations.ts'
 import { retryConflicts } from './retry.ts'
 import { type Sessions, validKey } from './sessions.ts'
-import { shareReads } from './shared-reads.ts'
+import { shareReads } from '../shared-reads.ts'
 import { FOLDERS, MAX_OPERATIONS, readAll, readKeys, StrongReader } from './strong-reader.ts'
 
 /**

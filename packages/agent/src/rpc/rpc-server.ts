@@ -1,13 +1,11 @@
 import { createServer, type Server, type Socket } from 'node:net'
 import { formatHostPort } from 'hearsay/internal/base'
 import type { AgentAccess } from '../access/agent-access.ts'
+import { ClientConnection, logEvictions, type OnEvicted } from '../clients/client-connection.ts'
 import { checkListenAddress, listenError } from '../listen-address.ts'
 import type { RpcInfo } from '../http/responses.ts'
 import type { RpcTarget } from './command.ts'
 import { RpcSession } from './rpc-session.ts'
-
-/** The maximum number of concurrent clients. Further connections are rejected. */
-const MAX_CLIENTS = 256
 
 /** Serves Serf's RPC protocol (MessagePack over TCP), which the `serf` CLI uses. */
 export class RpcServer {
@@ -19,13 +17,17 @@ export class RpcServer {
 
   constructor(agent: RpcTarget, access: AgentAccess) {
     const onLost = (records: number): void => void (this.#lost += records)
+    const log = logEvictions(agent.log)
+    const onEvicted: OnEvicted = (reason, client) => {
+      this.#rejected++
+      log(reason, client)
+    }
     this.#server = createServer((socket) => {
+      const connection = new ClientConnection(socket, onEvicted)
       this.#sockets.add(socket)
       socket.once('close', () => this.#sockets.delete(socket))
-      void new RpcSession(socket, { agent, access, onLost }).serve()
+      void new RpcSession(socket, { agent, access, connection, onLost }).serve()
     })
-    this.#server.maxConnections = MAX_CLIENTS
-    this.#server.on('drop', () => this.#rejected++)
   }
 
   /** The bound address and the server's counters. */

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import { errorMessage, formatHostPort } from 'hearsay/internal/base'
 import { WireError } from 'hearsay/protocols'
 import type { AgentAccess } from '../access/agent-access.ts'
+import type { ClientConnection } from '../clients/client-connection.ts'
 import { RpcAccess, AUTHENTICATION_REQUIRED } from './access.ts'
 import { encodeResponse } from './encode-response.ts'
 import { ClientStreams } from './client-streams.ts'
@@ -18,6 +19,7 @@ const HANDSHAKE_TIMEOUT_MS = 10_000
 export interface SessionOptions {
   readonly agent: RpcTarget
   readonly access: AgentAccess
+  readonly connection: ClientConnection
   /** Called with the number of records dropped because the client was too slow. */
   readonly onLost: (records: number) => void
 }
@@ -32,10 +34,12 @@ export class RpcSession implements RpcClient {
   readonly streams: ClientStreams
   readonly queries: PendingRpcQueries = new PendingRpcQueries()
   readonly #socket: Socket
+  readonly #connection: ClientConnection
   readonly #requests = new RequestReader(COMMANDS)
   #drained: Promise<void> | undefined
 
-  constructor(socket: Socket, { agent, access, onLost }: SessionOptions) {
+  constructor(socket: Socket, { agent, access, connection, onLost }: SessionOptions) {
+    this.#connection = connection
     this.#socket = socket
     this.agent = agent
     this.access = new RpcAccess(access)
@@ -67,6 +71,10 @@ export class RpcSession implements RpcClient {
     this.#requests.push(chunk)
     for (let request = this.#requests.next(); request !== undefined; request = this.#requests.next())
       if (!(await this.#handle(request))) return false
+    if (this.access.isAuthorized) {
+      this.#connection.authenticate('agent')
+      this.#connection.onAnswered()
+    }
     return true
   }
 

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
+import { readFileSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createRequire } from 'node:module'
 import { dirname, extname, join } from 'node:path'
@@ -54,17 +54,13 @@ export function servePage(request: IncomingMessage, response: ServerResponse): b
   const [path = ''] = url.split('?', 1)
   if (path === '/ui' || (path === '/' && headers.accept?.includes('text/html') === true))
     response.writeHead(302, { location: 'ui/' }).end() // relative, for a proxy with a path prefix
-  else if (path.startsWith('/ui/')) void sendPageFile(DASHBOARD, request, response)
+  else if (path.startsWith('/ui/')) sendPageFile(DASHBOARD, request, response)
   else return false
   return true
 }
 
 /** Responds with the file that a request below the page's path names. */
-export async function sendPageFile(
-  page: Page,
-  { headers, url = '' }: IncomingMessage,
-  response: ServerResponse,
-): Promise<void> {
+export function sendPageFile(page: Page, { headers, url = '' }: IncomingMessage, response: ServerResponse): void {
   const name = url.split('?', 1)[0]?.slice(page.path.length) || 'index.html'
   const common = { ...HEADERS, 'content-security-policy': [...POLICY, ...page.policy].join('; ') }
   const notFound = `The ${page.name} has no such file. It starts at ${page.path}.`
@@ -73,7 +69,7 @@ export async function sendPageFile(
   const type = /^\w[\w.-]{0,100}$/.test(name) ? TYPES[extname(name)] : undefined
   if (type === undefined) return fail(404, notFound)
   try {
-    const body = await readFile(join(page.folder(), name))
+    const body = readFileSync(join(page.folder(), name)) // so that requests cannot hold files open
     const etag = `"${createHash('sha256').update(body).digest('base64url')}"`
     if (headers['if-none-match']?.includes(etag) === true) response.writeHead(304, { ...common, etag }).end()
     else response.writeHead(200, { ...common, etag, 'content-type': type, 'content-length': body.length }).end(body)

@@ -20,6 +20,8 @@ export interface Network {
   readonly certificateExpiresAt: number | undefined
   /** The lasting problems with the TLS files. */
   readonly findings?: readonly (NodeWarning & { readonly advice: string })[] | undefined
+  /** The limit on each group of inbound sockets that an outsider can fill, if the host has a limit on open files. */
+  readonly maxSocketsPerGroup?: number
   /** Starts delivering input. */
   listen(listener: NetworkListener): void
   /** Sends a datagram, which may be lost. */

@@ -6,6 +6,7 @@ import type { PeerId } from '../core/env.ts'
 import type { Network, NetworkListener, SocketListener } from '../host/network.ts'
 import { bindError, errorCode } from './bind-error.ts'
 import { lookUpHost } from './discovery/look-up-host.ts'
+import { socketShare } from './file-limit.ts'
 import type { SocketSettings } from './options.ts'
 import { TcpSocket } from './tcp-socket.ts'
 import type { TimerDriver } from './timer-driver.ts'
@@ -27,6 +28,7 @@ export class SocketNetwork implements Network {
   readonly self: PeerId
   readonly port: number
   readonly hasDatagrams: boolean
+  readonly maxSocketsPerGroup: number = socketShare('gossip')
   readonly #driver: TimerDriver
   readonly #bindHost: string
   readonly #udp: UdpSocket | undefined

@@ -65,7 +65,11 @@ export class ConnectionPool implements SessionPool {
       accept: (host) => this.#accept(host),
     })
     this.#codec = codec
-    this.#handshakes = new SocketBudget(HANDSHAKE_LIMITS, () => context.host.now())
+    this.#handshakes = new SocketBudget(
+      HANDSHAKE_LIMITS,
+      () => context.host.now(),
+      context.host.network.maxSocketsPerGroup,
+    )
     context.keyring?.onChange(() => {
       for (const session of this.#sessions.values()) session.checkKey()
     })

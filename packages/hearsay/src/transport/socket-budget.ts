@@ -46,8 +46,9 @@ export class SocketBudget {
   #size = 0
   #bytes = 0
 
-  constructor(limits: SocketLimits, now: () => number) {
-    this.#limits = limits
+  /** @param maxSockets - A lower limit than that in `limits`, which follows from the process's file limit. */
+  constructor(limits: SocketLimits, now: () => number, maxSockets: number = limits.maxSockets) {
+    this.#limits = { ...limits, maxSockets: Math.min(limits.maxSockets, maxSockets) }
     this.#now = now
   }
 

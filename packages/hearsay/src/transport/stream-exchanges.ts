@@ -65,7 +65,11 @@ export class StreamExchanges {
     this.#context = context
     this.#codec = codec
     this.#listener = listener
-    this.#answering = new SocketBudget(ANSWERING_LIMITS, () => context.host.now())
+    this.#answering = new SocketBudget(
+      ANSWERING_LIMITS,
+      () => context.host.now(),
+      context.host.network.maxSocketsPerGroup,
+    )
     this.#dialing = new SocketBudget(DIAL_LIMITS, () => context.host.now())
   }
 

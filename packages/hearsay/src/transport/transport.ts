@@ -139,7 +139,7 @@ export class NodeTransport {
       unsent: dropLog(),
       counters: newCounters(),
       loop: new DeliveryLoop(options, control),
-      unauthenticated: new SocketBudget(UNAUTHENTICATED_LIMITS, () => host.now()),
+      unauthenticated: new SocketBudget(UNAUTHENTICATED_LIMITS, () => host.now(), host.network.maxSocketsPerGroup),
       sendBudget: new SendBudget(),
       receiveBudget: new ReceiveBudget(),
       peerKeys: this.#peerKeys,

@@ -8,6 +8,7 @@ import { isOneOf, randomToken } from '../../access/tokens.ts'
 import { bearerToken } from '../../http/authentication.ts'
 import { foreignHostProblem, foreignOriginProblem } from '../../http/browser-guard.ts'
 import { RequestError } from '../../http/request-error.ts'
+import { serveClients } from '../../http/serve-clients.ts'
 import { servePage } from '../../ui/page-files.ts'
 import { accessFromEnvironment, AgentConnection } from '../agent-connection.ts'
 import type { LocalAgent, ProcessState } from './local-agent.ts'
@@ -41,7 +42,9 @@ export class DemoDashboard {
 
   /** Listens on loopback until the signal aborts. @returns The page's address, signed in. */
   async listen(signal: AbortSignal): Promise<string> {
-    const server = createServer((request, response) => {
+    const server = createServer()
+    const tokenNameOf = (request: IncomingMessage): string | undefined => (this.#hasToken(request) ? 'demo' : undefined)
+    serveClients(server, { tokenNameOf, onEvicted: () => {} }, (request, response) => {
       if (!servePage(request, response))
         this.#serveApi(request, response).catch((error: unknown) => sendError(response, error))
     })
@@ -50,12 +53,16 @@ export class DemoDashboard {
     return `http://127.0.0.1:${(server.address() as AddressInfo).port}/ui/#token=${this.#token}`
   }
 
+  #hasToken({ headers }: IncomingMessage): boolean {
+    return isOneOf(bearerToken(headers), [this.#token, this.#sessionToken])
+  }
+
   async #serveApi(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { method, url = '', headers } = request
     const problem = foreignHostProblem(request) ?? foreignOriginProblem(headers)
     if (problem !== undefined) throw new RequestError(403, 'ERR_FOREIGN_ORIGIN', problem)
     response.setHeader('hearsay-demo', 'true') // makes the page show its controls
-    if (!isOneOf(bearerToken(headers), [this.#token, this.#sessionToken]))
+    if (!this.#hasToken(request))
       throw new RequestError(401, 'ERR_UNAUTHORIZED', 'open the address that "hearsay up" has printed')
     if (url === '/v1/hearsay/session') {
       if (method === 'DELETE') this.#sessionToken = randomToken()

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import { performance } from 'node:perf_hooks'
 import { type Slot, SocketBudget, UNAUTHENTICATED_LIMITS } from '../../transport/socket-budget.ts'
+import { socketShare } from '../file-limit.ts'
 
 /** Each handshake costs a signature before the client has shown a certificate: about a millisecond of CPU time. */
 const MAX_FAILURES_PER_WINDOW = 100
@@ -11,7 +12,7 @@ const WINDOW_MS = 1000
  * refused, and all other hosts are still served.
  */
 export class HandshakeGate {
-  readonly #budget = new SocketBudget({ ...UNAUTHENTICATED_LIMITS, name: 'unfinished TLS handshakes' }, () => 0)
+  readonly #budget: SocketBudget
   readonly #onRejected: (reason: string, host: string) => void
   /** By the addresses of the connection, which a TLS socket shares with its TCP socket. */
   readonly #slots = new Map<string, Slot>()
@@ -19,7 +20,9 @@ export class HandshakeGate {
   #failures = 0
   #windowEndsAt = 0
 
-  constructor(onRejected: (reason: string, host: string) => void) {
+  constructor(onRejected: (reason: string, host: string) => void, maxSockets: number = socketShare('gossip')) {
+    const limits = { ...UNAUTHENTICATED_LIMITS, name: 'unfinished TLS handshakes' }
+    this.#budget = new SocketBudget(limits, () => 0, maxSockets)
     this.#onRejected = onRejected
   }
 

@@ -33,14 +33,15 @@ export function compileExpression(expression: string): (text: string) => boolean
   return (text) => compiled.test(text)
 }
 
-/** Throws if the filters are too expensive to evaluate. */
-export function assertWithinStepLimit(filters: readonly Pick<TagFilter, 'expression'>[]): void {
+/** Returns the steps that the filters take for each character. Throws if they are too expensive to evaluate. */
+export function assertWithinStepLimit(filters: readonly Pick<TagFilter, 'expression'>[]): number {
   let steps = 0
   for (const { expression } of filters) {
     steps += estimateSteps(expression)
     if (steps > MAX_STEPS)
       throw new Error(`expressions are limited to ${MAX_STEPS} steps in total: use fewer repetitions`)
   }
+  return steps
 }
 
 /**

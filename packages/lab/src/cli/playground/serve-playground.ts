@@ -28,7 +28,7 @@ export async function servePlayground(port: number, file: string | undefined): P
 export async function listen(folder: string, port: number): Promise<Server> {
   const page: Page = { name: 'playground', path: '/', policy: ["worker-src 'self'"], folder: () => folder }
   const server = createServer((request, response) => {
-    if (request.method === 'GET' || request.method === 'HEAD') void sendPageFile(page, request, response)
+    if (request.method === 'GET' || request.method === 'HEAD') sendPageFile(page, request, response)
     else response.writeHead(405, { allow: 'GET, HEAD' }).end()
   })
   try {

@@ -1,19 +1,16 @@
-import type { StrongRange } from 'hearsay/plugins'
-import { rangeId } from './change-index.ts'
-
 /**
  * Wraps a read so that concurrent callers share it. A caller never joins a read that has already started, because that
  * one could miss a write that the caller has seen acknowledged.
  */
-export function shareReads<T>(read: (range: StrongRange) => Promise<T>): (range: StrongRange) => Promise<T> {
+export function shareReads<Subject, T>(read: (subject: Subject) => Promise<T>): (subject: Subject) => Promise<T> {
   const latest = new Map<string, { result: Promise<T>; hasStarted: boolean }>()
-  return (range) => {
-    const id = rangeId(range)
+  return (subject) => {
+    const id = JSON.stringify(subject)
     const previous = latest.get(id)
     if (previous?.hasStarted === false) return previous.result
     const start = (): Promise<T> => {
       next.hasStarted = true
-      return read(range).finally(() => latest.get(id) === next && latest.delete(id))
+      return read(subject).finally(() => latest.get(id) === next && latest.delete(id))
     }
     const next = { result: (previous?.result ?? Promise.resolve()).then(start, start), hasStarted: false }
     latest.set(id, next)

@@ -1,0 +1,170 @@
+import { setMaxListeners } from 'node:events'
+import type { Socket } from 'node:net'
+import type { Logger } from 'hearsay'
+import { type Slot, SocketBudget, socketShare, WarningRateLimiter } from 'hearsay/internal'
+import { formatIp, isLoopback, parseIp } from 'hearsay/internal/base'
+import { QUICK, TOKEN_CLIENT, takeTurn } from './turns.ts'
+
+const MIB = 2 ** 20
+/** The input that is parsed in one turn. */
+const PIECE_BYTES = 4096
+/** A longer request is an upload, which is not kept in memory. */
+const MAX_INPUT_CHARGE = MIB
+/** One response never exceeds a budget by itself. */
+const MAX_OUTPUT_CHARGE = 24 * MIB
+
+function budget(group: 'anonymous' | 'authenticated', maxSockets: number, maxBytes: number): SocketBudget {
+  const limits = { name: `${group} connections`, maxSockets, maxSocketsPerHost: maxSockets, maxBytes }
+  return new SocketBudget(limits, () => performance.now(), socketShare(group))
+}
+
+// Files and memory belong to the process, so all listeners share these.
+const anonymous = budget('anonymous', 4096, 64 * MIB)
+const authenticated = budget('authenticated', 10_000, 256 * MIB)
+const connections = new WeakMap<Socket, ClientConnection>()
+/** The connections that are sending a body. Only the first is charged for it. */
+const senders = new WeakMap<Uint8Array, Set<ClientConnection>>()
+
+/** Is told why a client's connection has been closed to make room. */
+export type OnEvicted = (reason: string, client: string) => void
+
+/** Returns a function that logs evictions, once a minute for each client. */
+export function logEvictions(logger: Logger | undefined): OnEvicted {
+  const limiter = new WarningRateLimiter(() => performance.now())
+  return (reason, client) => {
+    const [code, message] = ['ERR_TOO_MANY_CONNECTIONS', `closed a client's connection: ${reason}`] as const
+    if (limiter.allows({ code, message, peer: client })) logger?.warn({ code, client: client.trim() }, message)
+  }
+}
+
+/**
+ * A client's socket on any of the agent's ports. It bounds what the client can cost over all of its connections: sockets
+ * and memory through a budget, in which the client that uses the most loses a socket, and time through {@link takeTurn}.
+ */
+export class ClientConnection {
+  /** The client's address, or the name of the token that it has presented. */
+  client: string
+  /** Whether it has the rights of a local client. */
+  isLoopback: boolean
+  readonly #socket: Socket
+  readonly #evict: (reason: string) => void
+  readonly #closed = new AbortController()
+  #budget = anonymous
+  #slot: Slot
+  #inputBytes = 0
+  #outputBytes = 0
+  #undeliveredBytes = 0
+  #isSharing = false
+
+  constructor(socket: Socket, onEvicted: OnEvicted) {
+    const ip = parseIp((socket.remoteAddress ?? '').replace(/%.*/, ''))
+    this.client = ip === undefined ? '' : formatIp(ip)
+    this.isLoopback = ip !== undefined && isLoopback(ip)
+    this.#socket = socket
+    this.#evict = (reason) => {
+      socket.destroy()
+      onEvicted(reason, this.client)
+    }
+    this.#slot = this.#budget.add(this.client, this.#evict)
+    setMaxListeners(0, this.#closed.signal)
+    connections.set(socket, this)
+    socket.once('close', () => {
+      this.#budget.release(this.#slot)
+      this.#closed.abort(null)
+    })
+    this.#paceInput()
+  }
+
+  static of(socket: Socket): ClientConnection {
+    return connections.get(socket) as ClientConnection
+  }
+
+  get isAuthenticated(): boolean {
+    return this.#budget === authenticated
+  }
+
+  /** Moves the connection out of the reach of anonymous clients. */
+  authenticate(tokenName: string): void {
+    if (this.isAuthenticated || this.#socket.destroyed) return
+    this.#budget.release(this.#slot)
+    this.client = TOKEN_CLIENT + tokenName
+    this.#budget = authenticated
+    this.#slot = this.#budget.add(this.client, this.#evict)
+    this.#charge()
+  }
+
+  /** Waits for the client's turn, and returns whether the connection is still open. */
+  async takeTurn(isQuick = false): Promise<boolean> {
+    await takeTurn(isQuick && !this.isAuthenticated ? QUICK : this.client, this.#closed.signal)
+    return !this.#socket.destroyed
+  }
+
+  /** Records that the requests that have been read are answered, and no longer take memory. */
+  onAnswered(): void {
+    this.#inputBytes = 0
+    this.#charge()
+  }
+
+  /** Charges the client for the bytes that the socket has yet to send. */
+  chargeOutput(): void {
+    if (this.#isSharing) return
+    this.#outputBytes = this.#socket.writableLength
+    this.#charge()
+  }
+
+  /** Charges for a body that other connections may be sending too. @returns A function to call when it is sent. */
+  chargeSharedOutput(body: Uint8Array): () => void {
+    const all = senders.get(body) ?? new Set()
+    const chargeFirst = ([first]: Set<ClientConnection>): void => {
+      if (first === undefined) return
+      first.#outputBytes = body.length
+      first.#charge()
+    }
+    senders.set(body, all.add(this))
+    this.#isSharing = true
+    chargeFirst(all)
+    return () => {
+      all.delete(this)
+      this.#isSharing = false
+      this.chargeOutput()
+      chargeFirst(all)
+    }
+  }
+
+  #charge(): void {
+    const input = Math.min(this.#inputBytes, MAX_INPUT_CHARGE) + this.#undeliveredBytes
+    this.#budget.charge(this.#slot, input + Math.min(this.#outputBytes, MAX_OUTPUT_CHARGE))
+  }
+
+  /**
+   * Passes input to the socket's reader in pieces, one in each turn. Otherwise Node.js parses whatever has arrived on
+   * thousands of sockets before it looks at a timer.
+   */
+  #paceInput(): void {
+    const socket = this.#socket
+    const [push, read] = [socket.push.bind(socket), socket._read.bind(socket)]
+    const pieces: (Buffer | null)[] = []
+    let isWaiting = false
+    const deliver = async (): Promise<void> => {
+      if (isWaiting) return
+      isWaiting = true
+      // A token comes early. The end of the input must not overtake the request before it.
+      const isStart = pieces[0] !== null && socket.bytesRead - this.#undeliveredBytes < PIECE_BYTES
+      if (!(await this.takeTurn(isStart))) return
+      isWaiting = false
+      const piece = pieces.shift() ?? null
+      this.#undeliveredBytes -= piece?.length ?? 0
+      this.#inputBytes += piece?.length ?? 0
+      push(piece)
+    }
+    socket._read = (size) => (pieces.length > 0 ? void deliver() : read(size))
+    socket.push = (chunk: Buffer | null): boolean => {
+      if (chunk === null) pieces.push(null)
+      else for (let at = 0; at < chunk.length; at += PIECE_BYTES) pieces.push(chunk.subarray(at, at + PIECE_BYTES))
+      this.#undeliveredBytes += chunk?.length ?? 0
+      this.#charge()
+      void deliver()
+      return false
+    }
+  }
+}

@@ -1,0 +1,31 @@
+import { readFileSync } from 'node:fs'
+
+type Group = 'gossip' | 'handshakes' | 'anonymous' | 'authenticated' | 'checks'
+
+/**
+ * The part of the process's file limit that each group of sockets may use. An outsider can fill three groups on a gossip
+ * port, and a gateway has two such ports. With the agent's groups, that leaves a quarter for members and files.
+ */
+const SHARES: Record<Group, number> = {
+  gossip: 1 / 24,
+  handshakes: 1 / 24,
+  anonymous: 1 / 6,
+  authenticated: 1 / 6,
+  checks: 1 / 8,
+}
+
+let fileLimit: number | undefined
+
+/** Returns how many sockets of a group may be open. */
+export function socketShare(group: Group): number {
+  fileLimit ??= readFileLimit()
+  return Math.ceil(fileLimit * SHARES[group])
+}
+
+function readFileLimit(): number {
+  try {
+    return Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1] ?? Infinity)
+  } catch {
+    return 10_240 // the least to which Node.js raises the limit on macOS
+  }
+}
