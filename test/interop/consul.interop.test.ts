@@ -3,6 +3,7 @@ import { describe, it } from 'vitest'
 import { type CheckResult, diagnose } from '../../packages/agent/src/diagnosis/doctor.ts'
 import { gatherFindings } from '../../packages/agent/src/diagnosis/findings.ts'
 import { createNode, type HearsayNode } from '../../packages/hearsay/src/index.ts'
+import { catalog } from '../../packages/hearsay/src/plugins/index.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { requirePeer } from '../support/skips.ts'
 import { HashicorpServer, KEY, type ListedMember, MODES, type Pool } from './hashicorp-server.ts'
@@ -138,4 +139,16 @@ it.concurrent('the doctor notices that Consul has refused a member of another da
   await server.until('the doctor reports the refusal', async () => (await admission(refused))?.verdict === 'failed')
   context.expect([refused.diagnosis.refusedBy, warnings.includes('ERR_JOIN_REFUSED')]).toEqual([['consul'], true])
   context.expect((await admission(admitted))?.verdict).toBe('ok')
+})
+
+it.concurrent('a node that names its datacenter joins only Consul agents of that datacenter', async (context) => {
+  const { server, lan } = await startConsul(requirePeer('consul', context), undefined)
+  await using _ = server
+  const join = async (datacenter: string): Promise<string | undefined> => {
+    const node = await createNode({ name: datacenter, bind: '127.0.0.1:0', plugins: [catalog({ datacenter })] })
+    context.onTestFinished(() => node.close())
+    return (await node.join(lan.address)).failed[0]?.reason
+  }
+  context.expect(await join('dc2')).toContain('ERR_FOREIGN_CLUSTER')
+  context.expect(await join('dc1')).toBeUndefined()
 })

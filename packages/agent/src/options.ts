@@ -122,7 +122,7 @@ export function toNodeOptions(
   wan?: HearsayNode,
 ): NodeOptions<AgentPlugins> {
   const {
-    datacenter,
+    datacenter = 'dc1',
     restartGraceMs,
     plugins: ownPlugins = [],
     insecureGossip,

@@ -11,6 +11,8 @@ import { isLocationName, NO_LOCATION } from './location.ts'
  * and ignore the rest, but gossip all of it. See docs/reference/wire.md.
  */
 const MAGIC = [0x68, 0xc1] as const
+/** Ends the name of a cluster, which precedes the trailer. No tag ends like this, because it is not valid UTF-8. */
+const CLUSTER_MAGIC = [0x68, 0xc2] as const
 const INSTANCE_BYTES = 6
 /** The length byte and the magic. */
 const FOOTER_BYTES = 3
@@ -93,9 +95,21 @@ export function instanceIn(meta: Uint8Array): number | undefined {
   return readTrailer(meta)?.instance
 }
 
-/** Returns the metadata without its trailer. */
+/** Returns the metadata without its trailer and the name of its cluster. */
 export function withoutTrailer(meta: Uint8Array): Uint8Array {
-  return meta.subarray(0, trailerStart(meta))
+  return meta.subarray(0, clusterStart(meta, trailerStart(meta)))
+}
+
+/** Encodes the name of a cluster, to be put before the trailer. */
+export function writeCluster(name: string | undefined): number[] {
+  return name === undefined ? [] : [...encodeUtf8(name), name.length, ...CLUSTER_MAGIC]
+}
+
+/** Returns the name of the cluster in a member's metadata. */
+export function readCluster(meta: Uint8Array): string | undefined {
+  const end = trailerStart(meta)
+  const start = clusterStart(meta, end)
+  return start === end ? undefined : decodeUtf8(meta, start, end - FOOTER_BYTES)
 }
 
 /** Decodes a location. A malformed one counts as not set. */
@@ -141,4 +155,11 @@ function trailerStart(meta: Uint8Array): number {
   const length = meta[end] ?? 0
   const hasTrailer = meta[end + 1] === MAGIC[0] && meta[end + 2] === MAGIC[1] && length >= INSTANCE_BYTES
   return hasTrailer && length <= end ? end - length : meta.length
+}
+
+/** Returns the offset of the cluster's name, or `trailerAt` if there is none. */
+function clusterStart(meta: Uint8Array, trailerAt: number): number {
+  const end = trailerAt - FOOTER_BYTES
+  const hasName = trailerAt < meta.length && meta[end + 1] === CLUSTER_MAGIC[0] && meta[end + 2] === CLUSTER_MAGIC[1]
+  return hasName ? Math.max(0, end - (meta[end] ?? 0)) : trailerAt
 }

@@ -57,6 +57,11 @@ export interface Plugin<Api extends object = object, E extends PluginEvent = nev
    * node.
    */
   readonly isInternal?: boolean
+  /**
+   * Names the node's cluster, as `catalog({ datacenter })` does: 1 to 63 letters, digits, `-` and `_`. The node refuses
+   * members that have another name, with `ERR_FOREIGN_CLUSTER`, and accepts those that have none. Default: none.
+   */
+  readonly cluster?: string | undefined
   /** Called once per node, before the node starts. If it throws, the node is closed and `createNode` rejects. */
   setup(context: PluginContext<E, Stats>): Api
 }
@@ -66,6 +71,7 @@ export interface AnyPlugin {
   readonly name: string
   readonly replacesDefault?: boolean
   readonly isInternal?: boolean
+  readonly cluster?: string | undefined
   setup(context: never): object
 }
 

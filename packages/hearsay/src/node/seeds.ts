@@ -174,8 +174,10 @@ export class Seeds implements RejoinTarget {
     this.#watch(peer)
     const failure = await this.#context.joiner.joinPeer(peer, { replay })
     if (failure === undefined) this.#unjoined.delete(peer)
-    if (failure !== undefined)
-      return { seed, status: failure.refused ? 'absent' : 'unreachable', reason: failure.reason }
+    if (failure !== undefined) {
+      const isAbsent = failure.refused || failure.reason.includes('ERR_FOREIGN_CLUSTER')
+      return { seed, status: isAbsent ? 'absent' : 'unreachable', reason: failure.reason }
+    }
     if (this.isAlone()) return { seed, status: 'self' } // another address of this node, or a load balancer that chose it
     this.#shouldReplay = false
     return { seed, status: 'member', peer }

@@ -29,6 +29,7 @@ import { NodeTransport } from '../transport/transport.ts'
 import { TUNNEL_PROTOCOL } from '../transport/tunnel-protocol.ts'
 import type { BaseNodeEvent, BaseNodeEvents, BaseNodeStats, JoinResult, Member, ProtocolStatus } from './api.ts'
 import type { BaseNode } from './base-node.ts'
+import { ClusterName } from './cluster-name.ts'
 import { MemberDirectory } from './directory.ts'
 import { EventDispatcher } from './event-dispatcher.ts'
 import type { EventStream, EventStreamOptions } from './event-stream.ts'
@@ -37,7 +38,7 @@ import { Joiner, type JoinOptions } from './joiner.ts'
 import { Layers, type MountedLayer } from './layers.ts'
 import { checkLeaveOptions, type LeaveOptions, type LeaveResult } from './leave.ts'
 import { Members } from './members.ts'
-import { formatInstance, instanceIn, withoutTrailer, writeTrailer } from './metadata.ts'
+import { formatInstance, instanceIn, withoutTrailer, writeCluster, writeTrailer } from './metadata.ts'
 import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
 import type { AnyPlugin, MountedProtocol, MountOptions, PluginMembership, ProtocolPeers } from './plugin.ts'
 import { Readiness } from './readiness.ts'
@@ -76,6 +77,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   readonly #host: NodeHost
   readonly #settings: NodeSettings
   readonly #instance: number
+  readonly #cluster: ClusterName
   readonly #keyring: Keyring | undefined
   readonly #trust: Trust | undefined
   readonly #signed: SignedMembership | undefined
@@ -119,6 +121,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     this.#host = host
     this.#settings = settings
     this.#tags = settings.tags
+    this.#cluster = new ClusterName(plugins)
     const random = host.crypto.randomBytes(6).reduce((id, byte) => id * 256 + byte, 0) || 1
     this.#instance = settings.strict === undefined ? random : bindInstance(name, random)
     this.#trust = settings.strict && this.#createTrust(settings.strict)
@@ -195,6 +198,9 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       if (member.node === name && !this.#seeds.isEmpty) this.#rejoiner.retrySoon()
     })
     swim.onProbedAlone((prober) => this.#seeds.joinProber(prober))
+    swim.askBeforeJoining(() => this.#cluster.current !== undefined)
+    for (const type of ['join', 'update', 'leave', 'reap'] as const)
+      this.#serf.on(type, ({ member }) => this.#cluster.onMember(member, type === 'leave' || type === 'reap'))
     this.#serf.on('leave-done', () => this.#resolveLeft())
   }
 
@@ -356,7 +362,11 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   #metadata(tags: Readonly<Record<string, string>>): Uint8Array {
     const packed = packTags(tags)
     const { dialect, name: node, maxDatagramBytes } = this.#settings
-    const meta = Uint8Array.of(...(dialect === 'serf' ? packed : []), ...(this.#trailer ?? []))
+    const meta = Uint8Array.of(
+      ...(dialect === 'serf' ? packed : []),
+      ...writeCluster(this.#cluster.own),
+      ...(this.#trailer ?? []),
+    )
     const peer = this.#host.network.self
     const alive: Alive = { tag: SWIM_TAGS.alive, incarnation: 0xffffffff, node, peer, meta, versions: SERF_VERSIONS }
     const excess = this.#layers.sizeOf(alive) + PART_OVERHEAD - this.#transport.packetBudget
@@ -440,6 +450,8 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       instance: this.#instance,
       ownRecord: () => this.#signed?.pack(this.#ownRecord()) ?? this.#ownRecord(),
       instanceIn: ({ meta }) => instanceIn(meta),
+      cluster: () => this.#cluster.current,
+      clusterIn: (meta) => this.#cluster.of(meta),
       nameAt: (peer) => this.#members.nameAt(peer),
       liveNameAt: (peer) => this.#directory.nameAt(peer),
       instanceAt: (peer) => this.#directory.instanceAt(peer),

@@ -276,6 +276,7 @@ export class ConnectionPool implements SessionPool {
     if (expected !== 0 && expected !== directory.instance) return connection.refuse(this.encodeHello(0))
     if (instance === directory.instance) return connection.destroy('this node dialed itself')
     if (this.#inbound >= MAX_INBOUND) return this.#refuse(connection, `${MAX_INBOUND} inbound connections are open`)
+    if (!this.context.guard.filterPacket(peer, record)) return connection.destroy('the peer is in another cluster')
     if (expected !== 0) listener.onMessage(peer, record, connection.sender)
     if (this.#isImpostor(peer, connection.sender?.signer.name)) return connection.destroy(ADDRESS_IN_USE)
     if (!this.#removePending(connection)) return // the listener has closed the node

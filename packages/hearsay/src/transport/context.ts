@@ -1,4 +1,5 @@
 import type { PeerId } from '../core/env.ts'
+import type { ClusterGuard } from './cluster-guard.ts'
 import type { DropLog } from './drop-log.ts'
 import type { ReceiveBudget, SendBudget } from './memory-budgets.ts'
 import type { PacketSigner } from './packet-signer.ts'
@@ -36,6 +37,7 @@ export interface TransportContext extends TransportOptions {
   /** Discarded input, and messages that could not be sent. */
   readonly drops: DropLog
   readonly unsent: DropLog
+  readonly guard: ClusterGuard
   readonly loop: DeliveryLoop
   readonly control: StormControl
   /** Inbound streams and connections whose peer has not shown that it has the key. */

@@ -5,6 +5,10 @@ import type { Finding } from './ports.ts'
 const PERSISTENT_MS = 60_000
 const MAX_PAUSE_MS = 20_000
 
+/** A single drop with one of these codes shows a wrong configuration, and is a finding for `MISMATCH_MS`. */
+const MISMATCHES = ['ERR_FOREIGN_CLUSTER', 'ERR_FOREIGN_LABEL']
+const MISMATCH_MS = 600_000
+
 const SAME_KEYS = 'Give every member the same keys. If the sender is revoked or not a member, block it in the firewall.'
 const OVERLOAD = 'A member cannot keep up. Await each send, send less, or make its message handlers faster.'
 const FLAPPING = 'Members keep failing or disagree about the member list. Check their health and the network.'
@@ -18,6 +22,8 @@ const ADVICE: Readonly<Record<string, string>> = {
   ERR_NOT_ENCRYPTED: SAME_KEYS,
   ERR_REVOKED: 'A revoked member is still running. Stop it, or block it in the firewall.',
   ERR_FOREIGN_LABEL: 'Give every member the same label, and remove this node from the seeds of other clusters.',
+  ERR_FOREIGN_CLUSTER:
+    'Correct the datacenter or the seeds of the node that is wrong, and remove failed members whose address it has taken.',
   ERR_QUEUE_FULL: OVERLOAD,
   ERR_OVERLOADED: OVERLOAD,
   ERR_NOT_A_MEMBER: FLAPPING,
@@ -42,6 +48,8 @@ interface Drops {
   countBefore: number
   lastAt: number
   warnedAt: number
+  /** The latest warning. */
+  message?: string
 }
 
 /** Counts dropped messages, packets and connections by error code, and diagnoses drops that persist. */
@@ -63,7 +71,11 @@ export class DropLog {
   get findings(): Finding[] {
     const now = this.#now()
     return [...this.#drops]
-      .filter(([, { since, lastAt }]) => lastAt - since >= PERSISTENT_MS && now - lastAt <= MAX_PAUSE_MS)
+      .filter(([code, { since, lastAt }]) =>
+        MISMATCHES.includes(code)
+          ? now - lastAt < MISMATCH_MS
+          : lastAt - since >= PERSISTENT_MS && now - lastAt <= MAX_PAUSE_MS,
+      )
       .map(([code, drops]) => toFinding(code, drops))
   }
 
@@ -81,7 +93,7 @@ export class DropLog {
    * @param peer - The peer's host, without a port.
    */
   warn(code: string, message: string, peer: string | undefined): void {
-    this.#add(code, 1)
+    this.#add(code, 1).message = message
     this.#onWarning({ code, message, peer })
   }
 
@@ -99,10 +111,11 @@ export class DropLog {
   }
 }
 
-function toFinding(code: string, { count, countBefore, since, lastAt }: Drops): Finding {
+function toFinding(code: string, { count, countBefore, since, lastAt, message }: Drops): Finding {
+  const total = `traffic has been dropped ${count - countBefore} times in ${Math.round((lastAt - since) / 1000)} s`
   return {
     code,
-    message: `traffic has been dropped ${count - countBefore} times in ${Math.round((lastAt - since) / 1000)} s (${code})`,
+    message: `${MISMATCHES.includes(code) ? message : total} (${code})`,
     advice: ADVICE[code] ?? 'The warnings with this code name the peer and the cause.',
   }
 }

@@ -43,6 +43,10 @@ export interface Directory {
   ownRecord(): Alive
   /** Returns the instance id in a member record, or `undefined` if the record is not that of a hearsay node. */
   instanceIn(record: Alive): number | undefined
+  /** Returns the name of this node's cluster: its own, or else that of its members. */
+  cluster(): string | undefined
+  /** Returns the name of the cluster in a member's metadata. */
+  clusterIn(meta: Uint8Array): string | undefined
   /** Returns the name of the member at an address, which need not be live or a hearsay node. */
   nameAt(peer: PeerId): string | undefined
   /** Returns the instance id of the live hearsay member at an address. */

@@ -56,7 +56,8 @@ function setUp() {
   const drops = new DropLog(Date.now, () => {})
   const host = { network: { book, connect }, now: () => Date.now(), schedule }
   const unauthenticated = new SocketBudget(UNAUTHENTICATED_LIMITS, Date.now)
-  const context = { host, drops, unauthenticated, timeoutMs: 300, counters: {} } as unknown as TransportContext
+  const guard = { checkStream: () => undefined }
+  const context = { host, drops, guard, unauthenticated, timeoutMs: 300, counters: {} } as unknown as TransportContext
   const exchanges = new StreamExchanges(context, codec, {
     onMessage(from, message) {
       const text = message.tag === SWIM_TAGS.userData ? decodeUtf8((message as UserData).payload) : message.tag

@@ -1,4 +1,5 @@
 import { DurationHistogram, type ExchangeStats } from '../base/duration-histogram.ts'
+import { LABEL_HEADER } from '../codec/frame/label.ts'
 import { type StreamCodec, type StreamReader, WireError } from '../codec/index.ts'
 import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
@@ -183,6 +184,8 @@ export class StreamExchanges {
         if (response instanceof WireError) return finish(undecodableReason(response))
         this.#dialing.trust(slot.host)
         this.#context.unauthenticated.trust(slot.host)
+        const foreign = this.#context.guard.checkStream(to, response)
+        if (foreign !== undefined) return finish(foreign.reason)
         hasResponse = true
         deadline.cancel()
         const handle = (): void => finish(responseError(message, response), false, response)
@@ -204,6 +207,9 @@ export class StreamExchanges {
     const request = this.#decode(from, () => reader.push(chunk))
     if (request === undefined) return budget.charge(slot, slot.bytes + chunk.length)
     if (request instanceof WireError) return this.#reject(inbound, request)
+    const foreign = this.#context.guard.checkStream(from, request)
+    if (foreign !== undefined)
+      return this.#refuse(inbound, this.#codec.encode(foreign, 'acceptor', reader.responseCipher))
     budget.release(slot)
     budget.trust(slot.host)
     inbound.budget = this.#answering
@@ -254,13 +260,19 @@ export class StreamExchanges {
     }
   }
 
-  /** Only errors of encryption, as in memberlist, and of strict mode get a response. Any other error closes the connection silently. */
+  /** Only errors of encryption, as in memberlist, of the label and of strict mode get a response. Any other error closes the connection silently. */
   #reject(inbound: Inbound, error: WireError): void {
+    // a refusal would be encrypted for this node's label, so the dialer could not read it
+    if (error.code === 'ERR_FOREIGN_LABEL') return this.#refuse(inbound, Uint8Array.of(LABEL_HEADER, 0))
     const reason = REFUSALS[error.code] ?? STRICT_REFUSALS[error.code]
     if (reason === undefined) return this.#destroy(inbound)
     const refusal: Refusal = { tag: SWIM_TAGS.refusal, reason }
+    this.#refuse(inbound, this.#codec.encode(refusal, 'acceptor'))
+  }
+
+  #refuse(inbound: Inbound, response: Uint8Array): void {
     inbound.reader = undefined
-    this.#respond(inbound, this.#codec.encode(refusal, 'acceptor'))
+    this.#respond(inbound, response)
     inbound.socket.end()
   }
 
@@ -379,13 +391,14 @@ function responseError(request: Message, response: Message): string | undefined 
 /** Explains why a response could not be decoded. */
 function undecodableReason({ code, message }: WireError): string {
   return (
-    KEY_MISMATCHES[code] ??
+    MISMATCHES[code] ??
     (code in STRICT_REFUSALS ? message : undefined) ??
     `the response could not be decoded: ${message}; is this the peer's gossip port?`
   )
 }
 
-const KEY_MISMATCHES: Readonly<Record<string, string>> = {
+const MISMATCHES: Readonly<Record<string, string>> = {
+  ERR_FOREIGN_LABEL: 'ERR_FOREIGN_LABEL: the two nodes have different labels',
   ERR_NOT_ENCRYPTED: 'this node has a key, but the peer has none',
   ERR_ENCRYPTED: 'the peer has a key, but this node has none',
   ERR_WRONG_KEY: 'the peer probably has a different key: no installed key decrypts its response',

@@ -27,7 +27,9 @@ import {
 import type { Steps } from '../core/steps.ts'
 import type { Network } from '../host/network.ts'
 import { SERF_TAGS } from '../protocols/membership/serf/messages.ts'
+import { PART_OVERHEAD } from '../protocols/membership/swim/gossiper.ts'
 import { type Ping, SWIM_TAGS, type UserData } from '../protocols/membership/swim/messages.ts'
+import { ClusterGuard } from './cluster-guard.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import type { TrafficCounters, TransportContext } from './context.ts'
 import { DatagramQueues } from './datagram-queues.ts'
@@ -137,6 +139,7 @@ export class NodeTransport {
       control,
       signer,
       unsent: dropLog(),
+      guard: new ClusterGuard(options, drops),
       counters: newCounters(),
       loop: new DeliveryLoop(options, control),
       unauthenticated: new SocketBudget(UNAUTHENTICATED_LIMITS, () => host.now(), host.network.maxSocketsPerGroup),
@@ -149,7 +152,10 @@ export class NodeTransport {
     this.#addresses = new Addresses(plain.book, plain.bindPort)
     this.#datagramCodec = new PacketCodec({ ...wire, cipher: this.#cipherFor(network.self) })
     this.#connectionCodec = new PacketCodec(plain)
-    this.packetBudget = this.#datagramCodec.packetBudget - (signer?.reservedBytes ?? 0)
+    const stampBytes = options.directory.cluster()
+      ? this.sizeOf(context.guard.stampPacket(packet([]))) + 2 * PART_OVERHEAD
+      : 0
+    this.packetBudget = this.#datagramCodec.packetBudget - (signer?.reservedBytes ?? 0) - stampBytes
     this.#waiting = new DatagramQueues(context)
     this.#pathMtu = new PathMtu(context)
     this.#sent = new MessageCounts(protocols)
@@ -220,7 +226,7 @@ export class NodeTransport {
     if (isEnvelope(message)) return this.#sendEnvelope(to, message, needsConnection || channel === 'stream')
     // SWIM picks the channel for its own packets, because some of them test whether UDP works
     this.#sent.add(message, channel === 'datagram' && needsConnection ? 'connection' : channel)
-    if (channel === 'stream') this.#streams.send(to, message)
+    if (channel === 'stream') this.#streams.send(to, this.#context.guard.stampStream(message))
     else if (needsConnection) this.#sendPacketOverConnection(to, message)
     else this.#sendPacket(to, message)
   }
@@ -358,7 +364,7 @@ export class NodeTransport {
     const cipher = this.#cipherFor(to)
     if (paddedBytes !== undefined)
       return this.#sendDatagram(to, this.#datagramCodec.encodePadded(message, paddedBytes, cipher))
-    const bytes = this.#datagramCodec.encode(message, cipher)
+    const bytes = this.#datagramCodec.encode(this.#context.guard.stampPacket(message), cipher)
     if (this.#fitsPath(to, bytes.length)) return this.#sendDatagram(to, bytes)
     const { parts = [], allowsChecksum = false } = message.tag === PACKET ? (message as Packet) : {}
     if (parts.length > 1) {
@@ -375,7 +381,7 @@ export class NodeTransport {
 
   #sendPacketOverConnection(to: PeerId, message: Message): void {
     const { directory, unsent, host } = this.#context
-    const bytes = this.#connectionCodec.encode(message)
+    const bytes = this.#connectionCodec.encode(this.#context.guard.stampPacket(message))
     if (to === this.#network.self) host.defer(() => this.#onOwnPacket(bytes))
     else if (bytes.length <= MAX_PACKET_BYTES)
       this.#pool.send(to, directory.instanceAt(to), {
@@ -430,6 +436,7 @@ export class NodeTransport {
     } catch (error) {
       return this.#onMalformed('a packet', error, from)
     }
+    message &&= this.#context.guard.filterPacket(from, message)
     if (message === undefined) return
     if (codec.partError !== undefined) this.#onMalformed('part of a packet', codec.partError, from)
     const sender = channel === 'datagram' ? this.#context.signer?.lastSender : origin

@@ -3,7 +3,7 @@ import { struct, type Struct } from '../msgpack/struct.ts'
 
 /**
  * memberlist's wire structs, with Go's field names in declaration order. Absent and nil byte strings decode as empty.
- * The heartbeat is a hearsay extension in the same style.
+ * The heartbeat is a hearsay extension in the same style, and so is the key `Cluster`, which is omitted when empty.
  */
 
 /** The body of a ping (type 0). */
@@ -13,6 +13,7 @@ export interface PingBody {
   SourceAddr: Uint8Array
   SourcePort: number
   SourceNode: string
+  Cluster: string
 }
 
 /** The codec for a ping. */
@@ -22,6 +23,7 @@ export const PING: Struct<PingBody> = struct<PingBody>([
   ['SourceAddr', blob, 'omit-empty'],
   ['SourcePort', u16, 'omit-empty'],
   ['SourceNode', text, 'omit-empty'],
+  ['Cluster', text, 'extension'],
 ])
 
 /** The body of an indirect ping (type 1), which asks the receiver to ping a target on the sender's behalf. */
@@ -63,10 +65,14 @@ export const ACK: Struct<AckBody> = struct<AckBody>([
 /** The body of a nack (type 11), which reports that the target of an indirect ping did not respond. */
 export interface NackBody {
   SeqNo: number
+  Cluster: string
 }
 
 /** The codec for a nack. */
-export const NACK: Struct<NackBody> = struct<NackBody>([['SeqNo', u32]])
+export const NACK: Struct<NackBody> = struct<NackBody>([
+  ['SeqNo', u32],
+  ['Cluster', text, 'extension'],
+])
 
 /** The body of an error response on a stream (type 13). */
 export interface ErrBody {
@@ -93,7 +99,7 @@ export const SUSPECT: Struct<SuspectBody> = struct<SuspectBody>([
   ['Incarnation', u32],
   ['Node', text],
   ['From', text],
-  ['Refused', bool, 'omit-empty'],
+  ['Refused', bool, 'extension'],
 ])
 
 /** The codec for a dead message. */
@@ -129,6 +135,7 @@ export interface PushPullHeader {
   UserStateLen: number
   Join: boolean
   Waiting: number
+  Cluster: string
 }
 
 /** The codec for a push/pull header. */
@@ -136,7 +143,8 @@ export const PUSH_PULL_HEADER: Struct<PushPullHeader> = struct<PushPullHeader>([
   ['Nodes', int],
   ['UserStateLen', int],
   ['Join', bool],
-  ['Waiting', u16, 'omit-empty'],
+  ['Waiting', u16, 'extension'],
+  ['Cluster', text, 'extension'],
 ])
 
 /** One member in a push/pull. */

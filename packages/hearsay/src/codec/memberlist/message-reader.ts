@@ -117,13 +117,14 @@ export class MessageReader {
 
   #ping(reader: MsgpackReader): Ping {
     const body = PING.read(reader)
-    return {
+    const ping: Ping = {
       tag: SWIM_TAGS.ping,
       sequence: body.SeqNo,
       node: body.Node,
       source: this.addresses.sourceAt(body.SourceAddr, body.SourcePort),
       sourceNode: nonEmpty(body.SourceNode),
     }
+    return withCluster(ping, body.Cluster)
   }
 
   #indirectPing(reader: MsgpackReader): IndirectPing {
@@ -185,8 +186,14 @@ function toAck(reader: MsgpackReader): Ack {
   return { tag: SWIM_TAGS.ack, sequence: body.SeqNo, payload: body.Payload }
 }
 
+/** Adds the name of the sender's cluster to a message, unless it is empty. */
+export function withCluster<M extends object>(message: M, cluster: string): M {
+  return cluster === '' ? message : { ...message, cluster }
+}
+
 function toNack(reader: MsgpackReader): Nack {
-  return { tag: SWIM_TAGS.nack, sequence: NACK.read(reader).SeqNo }
+  const { SeqNo, Cluster } = NACK.read(reader)
+  return withCluster({ tag: SWIM_TAGS.nack, sequence: SeqNo }, Cluster)
 }
 
 function toSuspect(reader: MsgpackReader): Suspect {

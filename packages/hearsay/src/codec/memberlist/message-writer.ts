@@ -70,7 +70,7 @@ export class MessageWriter {
         return ACK.write(sink, { SeqNo: known.sequence, Payload: known.payload })
       case SWIM_TAGS.nack:
         sink.byte(WIRE_IDS.nack)
-        return NACK.write(sink, { SeqNo: known.sequence })
+        return NACK.write(sink, { SeqNo: known.sequence, Cluster: known.cluster ?? '' })
       case SWIM_TAGS.suspect:
         return writeSuspect(sink, known)
       case SWIM_TAGS.dead:
@@ -119,6 +119,7 @@ export class MessageWriter {
       SourceAddr: ip,
       SourcePort: port,
       SourceNode: message.sourceNode ?? '',
+      Cluster: message.cluster ?? '',
     })
   }
 
@@ -164,6 +165,7 @@ export class MessageWriter {
       UserStateLen: this.#inner.length,
       Join: message.join,
       Waiting: message.waiting ?? 0,
+      Cluster: message.cluster ?? '',
     })
     for (const member of message.members) this.#member(writer, member)
     writer.raw(this.#inner.view())

@@ -4,9 +4,10 @@ import { MsgpackWriter } from './writer.ts'
 
 /**
  * One field of a Go struct: its name (on the wire and in the object), its codec, and whether it is omitted when empty.
+ * An extension, which Go's struct lacks, is omitted when empty too, and has no position in the array form.
  */
 export type StructField<T> = {
-  [K in keyof T & string]: readonly [name: K, kind: GoCodec<T[K]>, omit?: 'omit-empty']
+  [K in keyof T & string]: readonly [name: K, kind: GoCodec<T[K]>, omit?: 'omit-empty' | 'extension']
 }[keyof T & string]
 
 /** The codec for a Go struct. It is a {@link GoCodec} itself, so structs can be nested. */
@@ -32,11 +33,12 @@ interface Slot<T, V> {
 export function struct<T extends object>(fields: readonly StructField<T>[]): Struct<T> {
   const declared: readonly Slot<T, unknown>[] = fields.map((field) => slotOf(field))
   const sorted = [...declared].sort((a, b) => (a.name < b.name ? -1 : 1))
+  const positional = declared.filter((_, i) => fields[i]?.[2] !== 'extension')
   const omissible = sorted.filter(({ omitEmpty }) => omitEmpty)
   const zero = Object.freeze(Object.fromEntries(declared.map((slot) => [slot.name, slot.codec.zero]))) as T
   return {
     zero,
-    read: (reader) => readStruct(reader, zero, declared, sorted),
+    read: (reader) => readStruct(reader, zero, positional, sorted),
     write: (sink, value) => {
       sink.mapHeader(sorted.length - countAbsent(omissible, value))
       for (let i = 0; i < sorted.length; i++) {

@@ -12,7 +12,7 @@ import {
   type PushPullNode,
   USER_HEADER,
 } from '../memberlist/bodies.ts'
-import type { MessageReader } from '../memberlist/message-reader.ts'
+import { type MessageReader, withCluster } from '../memberlist/message-reader.ts'
 import { MAX_ITEMS } from '../msgpack/containers.ts'
 import type { MsgpackReader } from '../msgpack/reader.ts'
 import { WireError } from '../../core/wire-error.ts'
@@ -97,7 +97,7 @@ export class PushPullParser implements BodyParser {
     if (header === undefined || !this.#readNodes()) return undefined
     if (this.#source.available < header.UserStateLen) return undefined
     const state = this.#messages.readState(this.#source.take(header.UserStateLen))
-    const table = { tag: this.#tag, join: header.Join, members: this.#members(), state }
+    const table = withCluster({ tag: this.#tag, join: header.Join, members: this.#members(), state }, header.Cluster)
     return (header.Waiting === 0 ? table : { ...table, waiting: header.Waiting }) as PushPull | PushPullReply
   }
 

@@ -85,7 +85,8 @@ export class FramedReader implements StreamReader {
     const { bytes, length } = this.#source
     if (length === 0) return false
     const hasLabel = bytes[0] === LABEL_HEADER
-    if (hasLabel && this.#policy.role === 'dialer') return true // responses have no label, so this fails as an unknown message
+    if (hasLabel && this.#policy.role === 'dialer')
+      throw new WireError('ERR_FOREIGN_LABEL', 'the peer has another label')
     if (hasLabel && (length < 2 || length < 2 + (bytes[1] as number))) return false
     this.#source.at = this.#policy.role === 'dialer' ? 0 : skipLabel(bytes.subarray(0, length), this.#policy.label)
     return true

@@ -223,7 +223,7 @@ describe('labels on streams', () => {
     const ack = { tag: SWIM_TAGS.streamAck, sequence: 5 } as Message
     const bytes = new StreamCodec(optionsWith({ label: 'blue', compress: false })).encode(ack, 'acceptor')
     expect(bytes[0]).toBe(2)
-    expect(read([Uint8Array.of(244, 1, 65, ...bytes)], PLAIN, 'dialer')).toBe('ERR_UNKNOWN_MESSAGE')
+    expect(read([Uint8Array.of(244, 1, 65, ...bytes)], PLAIN, 'dialer')).toBe('ERR_FOREIGN_LABEL')
   })
 })
 

@@ -162,7 +162,10 @@ export interface WatchOptions extends InstanceQuery {
 
 /** Options for the `catalog` plugin. */
 export interface CatalogOptions {
-  /** The name of this cluster: 1 to 63 lowercase letters, digits, `-` and `_`. Default: `'dc1'`. */
+  /**
+   * The name of this cluster: 1 to 63 lowercase letters, digits, `-` and `_`. Members with another name are refused, with
+   * `ERR_FOREIGN_CLUSTER`. Default: `'dc1'`. A node that does not set it, unlike an agent, may join any datacenter.
+   */
   readonly datacenter?: string | undefined
   /** How long this node's instances stay listed when it restarts, in milliseconds. Default: 15000. */
   readonly restartGraceMs?: number | undefined

@@ -30,6 +30,7 @@ export function catalog(options: CatalogOptions = {}): Plugin<CatalogApi, never,
   const graceMs = checkGrace(restartGraceMs)
   return {
     name: 'catalog',
+    cluster: options.datacenter,
     setup(context) {
       const { node, membership, trust } = context
       const instance = Number.parseInt(node.instance, 16)

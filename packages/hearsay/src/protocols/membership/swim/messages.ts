@@ -27,8 +27,13 @@ export const SWIM_TAGS = {
 /** Six version numbers: memberlist's minimum, maximum and current version, followed by the application's. */
 export type Versions = readonly number[]
 
+/** A message that can name its sender's cluster. A hearsay extension, which a node's transport sets and checks. */
+export interface Stamped extends Message {
+  readonly cluster?: string
+}
+
 /** A direct probe. The {@link Ack} goes to `source` if set, otherwise to the sender. */
-export interface Ping extends Message {
+export interface Ping extends Stamped {
   readonly tag: typeof SWIM_TAGS.ping
   readonly sequence: number
   /** The name of the intended receiver. An empty string matches any node. */
@@ -63,7 +68,7 @@ export interface Ack extends Message {
  * Reports that an indirect probe's target did not respond, which also shows that the helper is reachable (Lifeguard,
  * section IV-A).
  */
-export interface Nack extends Message {
+export interface Nack extends Stamped {
   readonly tag: typeof SWIM_TAGS.nack
   readonly sequence: number
 }
@@ -113,7 +118,7 @@ export interface MemberRecord {
 }
 
 /** A full member table plus application state. It is sent over a stream and answered by a {@link PushPullReply}. */
-export interface PushPull extends StreamRequest {
+export interface PushPull extends StreamRequest, Stamped {
   readonly tag: typeof SWIM_TAGS.pushPull
   readonly join: boolean
   readonly members: readonly MemberRecord[]
@@ -124,7 +129,7 @@ export interface PushPull extends StreamRequest {
 }
 
 /** The receiver's table from before it merged the {@link PushPull}. */
-export interface PushPullReply extends Message {
+export interface PushPullReply extends Stamped {
   readonly tag: typeof SWIM_TAGS.pushPullReply
   readonly join: boolean
   readonly members: readonly MemberRecord[]
@@ -133,7 +138,7 @@ export interface PushPullReply extends Message {
 }
 
 /** The TCP fallback probe for networks that drop datagrams. It is answered by a {@link StreamAck}. */
-export interface StreamPing extends StreamRequest {
+export interface StreamPing extends StreamRequest, Stamped {
   readonly tag: typeof SWIM_TAGS.streamPing
   readonly sequence: number
   readonly node: string

@@ -34,9 +34,11 @@ type MergeFilter = (members: readonly MemberRecord[]) => boolean
  */
 export class PushPullExchange {
   waiting: WaitingExchange | undefined
+  /** Whether a join asks for the peer's table before it sends this node's, which memberlist would merge in any case. */
+  asksFirst: (() => boolean) | undefined
   readonly #context: SwimContext
   readonly #rules: StateRules
-  #joining: Set<PeerId> | undefined
+  #joining: Map<PeerId, 'asking' | 'pushing'> | undefined
   /** The pulls that await a response, by peer. */
   #pulls: Map<PeerId, { readonly shouldMerge: MergeFilter; readonly pending: number }> | undefined
   #provideState: StateProvider | undefined
@@ -74,10 +76,13 @@ export class PushPullExchange {
 
   /** Starts an exchange with a peer that may not be a member yet. */
   join(peer: PeerId): void {
-    this.#joining ??= new Set()
+    this.#joining ??= new Map()
     if (this.#joining.has(peer)) return // the pending join reports the outcome for both
-    this.#joining.add(peer)
-    this.#push(peer, true)
+    const row = this.#context.table.findPeer(peer)
+    const asksFirst = this.asksFirst?.() === true && (row === NO_ROW || !this.#context.table.isAlive(row))
+    this.#joining.set(peer, asksFirst ? 'asking' : 'pushing')
+    if (asksFirst) this.#ask(peer, true)
+    else this.#push(peer, true)
   }
 
   /**
@@ -87,13 +92,11 @@ export class PushPullExchange {
   pull(peer: PeerId, shouldMerge: MergeFilter): void {
     this.#pulls ??= new Map()
     this.#pulls.set(peer, { shouldMerge, pending: (this.#pulls.get(peer)?.pending ?? 0) + 1 })
-    const message: PushPull = {
-      tag: SWIM_TAGS.pushPull,
-      join: false,
-      members: [],
-      state: undefined,
-      expectsReply: true,
-    }
+    this.#ask(peer, false)
+  }
+
+  #ask(peer: PeerId, join: boolean): void {
+    const message: PushPull = { tag: SWIM_TAGS.pushPull, join, members: [], state: undefined, expectsReply: true }
     this.#context.env.send(peer, message, 'stream')
   }
 
@@ -107,6 +110,10 @@ export class PushPullExchange {
 
   onReply(from: PeerId, theirs: PushPullReply): void {
     this.#context.transports.observe(from, 'stream', true)
+    if (theirs.join && this.#joining?.get(from) === 'asking') {
+      this.#joining.set(from, 'pushing')
+      return this.#push(from, true)
+    }
     const shouldMerge = theirs.join ? undefined : this.#endPull(from)
     if (shouldMerge !== undefined) {
       if (shouldMerge(theirs.members) && this.#merge(from, { ...theirs, state: undefined }) === undefined)
@@ -120,7 +127,8 @@ export class PushPullExchange {
       peer: from,
       listsSelf: theirs.members.some((member) => member.node === node && member.peer === env.self),
     })
-    if (!this.#joining?.delete(from)) return
+    if (this.#joining?.get(from) !== 'pushing') return
+    this.#joining.delete(from)
     if (rejection === undefined) emit(this.#context, { type: 'joined', peer: from })
     else emit(this.#context, { type: 'join-failed', peer: from, reason: rejection, refused: false })
   }
@@ -149,7 +157,8 @@ export class PushPullExchange {
 
   onUndeliverable(event: UndeliverableEvent): void {
     if (event.message.tag !== SWIM_TAGS.pushPull) return
-    if ((event.message as PushPull).members.length === 0) this.#endPull(event.to)
+    const { join, members } = event.message as PushPull
+    if (members.length === 0 && !join) this.#endPull(event.to)
     else this.#failJoin(event.to, event.reason, event.refused)
     const { env, options, table, transports } = this.#context
     const row = table.findPeer(event.to)

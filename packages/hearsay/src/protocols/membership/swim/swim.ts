@@ -320,6 +320,11 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#exchange.waiting = waiting
   }
 
+  /** While `isNeeded` returns true, a join reads the peer's table first, so that a refusal leaves no trace there. */
+  askBeforeJoining(isNeeded: () => boolean): void {
+    this.#exchange.asksFirst = isNeeded
+  }
+
   provideAckPayload(provider: () => Uint8Array): void {
     this.#prober.provideAckPayload(provider)
   }

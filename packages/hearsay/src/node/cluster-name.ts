@@ -1,0 +1,47 @@
+import { badOption } from '../base/errors.ts'
+import { decodeTags, WireError } from '../codec/index.ts'
+import type { MemberView } from '../core/ports.ts'
+import { instanceIn, readCluster } from './metadata.ts'
+import type { AnyPlugin } from './plugin.ts'
+
+/**
+ * The name of a node's cluster. A node without one adopts that of its members, so that it cannot bridge two clusters,
+ * until all members that have the name have left or been reaped.
+ */
+export class ClusterName {
+  /** The name that a plugin has given to this node. */
+  readonly own: string | undefined
+  current: string | undefined
+  readonly #holders = new Set<string>()
+
+  /** @throws {HearsayError} `ERR_BAD_OPTION` */
+  constructor(plugins: readonly AnyPlugin[]) {
+    const names = [...new Set(plugins.flatMap(({ cluster }) => cluster ?? []))]
+    if (names.length > 1 || names.some((name) => !/^[\w-]{1,63}$/.test(name)))
+      throw badOption(
+        `the plugins name the cluster "${names.join('" and "')}": give it one name of 1 to 63 letters, digits, "-" and "_"`,
+      )
+    this.own = this.current = names[0]
+  }
+
+  /** Returns a member's cluster. A Consul agent's `dc` tag counts only for a node with a name: a WAN pool has many. */
+  of(meta: Uint8Array): string | undefined {
+    if (this.own === undefined || instanceIn(meta) !== undefined) return readCluster(meta)
+    try {
+      const { role, dc } = decodeTags(meta)
+      return role === 'node' || role === 'consul' ? dc : undefined
+    } catch (error) {
+      if (error instanceof WireError) return undefined
+      throw error
+    }
+  }
+
+  /** Call when a member joins, changes, leaves or is reaped. */
+  onMember({ node, meta }: Pick<MemberView, 'node' | 'meta'>, isGone: boolean): void {
+    if (this.own !== undefined) return
+    const name = isGone ? undefined : readCluster(meta)
+    this.current ??= name
+    if (name !== undefined && name === this.current) this.#holders.add(node)
+    else if (this.#holders.delete(node) && this.#holders.size === 0) this.current = undefined
+  }
+}

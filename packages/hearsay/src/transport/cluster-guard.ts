@@ -1,0 +1,96 @@
+import type { PeerId } from '../core/env.ts'
+import { type Message, PACKET, type Packet, packet } from '../core/message.ts'
+import { MAX_PARTS } from '../codec/frame/compound.ts'
+import { type Query, SERF_TAGS } from '../protocols/membership/serf/messages.ts'
+import {
+  type Alive,
+  type PushPull,
+  type Refusal,
+  type Stamped,
+  SWIM_TAGS,
+} from '../protocols/membership/swim/messages.ts'
+import type { DropLog } from './drop-log.ts'
+import type { TransportOptions } from './ports.ts'
+
+const CODE = 'ERR_FOREIGN_CLUSTER'
+/** The queries that settle a name conflict, which a node sends before it is a member. */
+const NEWCOMER_QUERIES = /^_serf_(conflict|hearsay_seniority)$/
+
+/**
+ * Keeps the traffic of other clusters from reaching the layers, and names this cluster in what the node sends. Serf and
+ * memberlist ignore the name, and members that send none are accepted. See docs/decisions/0025.
+ */
+export class ClusterGuard {
+  readonly #options: Pick<TransportOptions, 'directory' | 'host'>
+  readonly #drops: DropLog
+
+  constructor(options: Pick<TransportOptions, 'directory' | 'host'>, drops: DropLog) {
+    this.#options = options
+    this.#drops = drops
+  }
+
+  /** Adds the cluster's name to a packet, as a nack that answers no probe. */
+  stampPacket(message: Message): Message {
+    const cluster = this.#options.directory.cluster()
+    if (cluster === undefined) return message
+    const { parts = [message], allowsChecksum } = message as Partial<Packet>
+    const stamp = { tag: SWIM_TAGS.nack, sequence: 0, cluster }
+    return parts.length < MAX_PARTS ? packet([stamp, ...parts], allowsChecksum) : message
+  }
+
+  /** Adds the cluster's name to a push-pull or a TCP ping. */
+  stampStream(message: Message): Stamped {
+    const cluster = this.#options.directory.cluster()
+    return cluster === undefined ? message : { ...message, cluster }
+  }
+
+  /** Returns what may be delivered of a packet, or of the record in a hello. */
+  filterPacket(from: PeerId, message: Message): Message | undefined {
+    const { parts = [message], allowsChecksum } = message.tag === PACKET ? (message as Packet) : ({} as Partial<Packet>)
+    const stamp = (parts[0] as Stamped | undefined)?.cluster
+    if (this.#refuse(from, stamp) !== undefined) return undefined
+    const kept = parts.filter((part) => this.#admits(from, part, stamp !== undefined))
+    if (kept.length === parts.length) return message
+    return kept.length > 1 ? packet(kept, allowsChecksum) : kept[0]
+  }
+
+  /** Returns a refusal for a stream's request or response, if it is from another cluster. Also reports a peer's refusal. */
+  checkStream(from: PeerId, message: Stamped): Refusal | undefined {
+    const { reason } = message as Partial<Refusal>
+    if (reason?.startsWith(CODE)) this.#warn(from, `a peer refused this node: ${reason.slice(CODE.length + 2)}`)
+    const { directory, host } = this.#options
+    const { members = [] } = message.cluster === undefined ? (message as Partial<PushPull>) : {}
+    // a record with this node's address is that of an earlier run
+    const live = members.filter(
+      ({ state, peer }) => (state === 'alive' || state === 'suspect') && peer !== host.network.self,
+    )
+    const theirs = live.flatMap(({ meta }) => directory.clusterIn(meta) ?? [])
+    const own = directory.cluster() ?? theirs[0]
+    const mismatch = this.#refuse(from, message.cluster ?? theirs.find((name) => name !== own), own)
+    return mismatch === undefined ? undefined : { tag: SWIM_TAGS.refusal, reason: `${CODE}: ${mismatch}` }
+  }
+
+  /** A query names no cluster, so one that Serf passes on counts only if its sender is a member. */
+  #admits(from: PeerId, part: Stamped, isStamped: boolean): boolean {
+    const { directory } = this.#options
+    if (part.tag === SWIM_TAGS.alive) return this.#refuse(from, directory.clusterIn((part as Alive).meta)) === undefined
+    if (part.tag !== SERF_TAGS.query || isStamped || directory.cluster() === undefined)
+      return part.cluster === undefined
+    const { source = from, name } = part as Query
+    if (directory.nameAt(source) !== undefined || NEWCOMER_QUERIES.test(name)) return true
+    this.#drops.count('ERR_UNKNOWN_SENDER')
+    return false
+  }
+
+  /** Warns and returns the reason if two names differ. */
+  #refuse(from: PeerId, theirs: string | undefined, own = this.#options.directory.cluster()): string | undefined {
+    if (theirs === undefined || own === undefined || theirs === own) return undefined
+    const mismatch = `${JSON.stringify(theirs.slice(0, 64))} and "${own}" are different datacenters`
+    this.#warn(from, `refused traffic from ${this.#options.host.network.book.hostOf(from)}: ${mismatch}`)
+    return mismatch
+  }
+
+  #warn(peer: PeerId, message: string): void {
+    this.#drops.warn(CODE, message, this.#options.host.network.book.hostOf(peer))
+  }
+}
