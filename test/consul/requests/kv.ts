@@ -138,5 +138,25 @@ const transactions: DiffRequest[] = [
   get('kv/?recurse'),
 ]
 
+const odd: DiffRequest[] = [
+  ...['k'.repeat(579), 'é'.repeat(2000), 'a b+c%d?e#😀', '__proto__'].flatMap((key) => {
+    const path = `kv/${encodeURIComponent(key)}`
+    return [put(path, 'v'), get(path), get(`${path}?keys`), txn(['set', key], ['get-tree', key]), del(path)]
+  }),
+  { ...put(`kv/${'k'.repeat(4001)}`), differs: '4,000 bytes' },
+  put('kv/large', 'x'.repeat(524_288)),
+  txn(['set', 'large', { Value: 'AQEB'.repeat(131_000) }]),
+  txn(...Array.from({ length: 64 }, (_, at): [string, string] => ['set', String(at).padEnd(4000, 'k')])),
+  put('txn', 'null'),
+  txn(['set', 'a', { Value: 'YR==', Session: 'x'.repeat(50) }], ['get', 'a']),
+  ...['7'.repeat(36), `${'7'.repeat(34)}--`, 'ABCDEF123-456-7890-ABCD-EF1234567890', 'abc'].flatMap((id) => [
+    get(`session/info/${id}`),
+    ...[`session/renew/${id}`, `session/destroy/${id}`, `kv/a?acquire=${id}`].map((path) => put(path)),
+  ]),
+  ...['7'.repeat(37), 'a/b'].map((Session) => txn(['unlock', 'a', { Session }], ['check-session', 'a', { Session }])),
+  put('session/create', { Node: 'N1' }),
+  { ...put('session/create', { Name: 'n'.repeat(20_000) }), differs: 'session 16 KiB' },
+]
+
 /** `/v1/kv`, `/v1/session` and `/v1/txn`. */
-export const requests: readonly DiffRequest[] = [...keys, ...sessions, ...transactions]
+export const requests: readonly DiffRequest[] = [...keys, ...sessions, ...transactions, ...odd]

@@ -155,6 +155,15 @@ describe('keys', () => {
     expect(await list('k149')).toEqual([['k149', 'k149/']])
   })
 
+  it('lists long keys of the gossip store in order, across pages', async () => {
+    const a = await start('a')
+    const prefix = 'p'.repeat(3000)
+    const keys = FLAT.slice(0, 60).map((key) => prefix + key)
+    await Promise.all(keys.map((key) => put(a, { key, payload: 'v' })))
+    expect((await allPages(a, 'kv/keys', { prefix })).flat()).toEqual(keys.sort())
+    expect(await get(a, 'kv', { key: keys[0] ?? '' })).toMatchObject({ value: { text: 'v' } })
+  })
+
   it('bounds the work and the response for large values, and shows binary values in hexadecimal', async () => {
     const a = await start('a', { stores: { s: { maxValueBytes: 1 << 20 } } })
     const store = await a.store('s')

@@ -6,6 +6,7 @@ import { RequestError } from '../http/request-error.ts'
 import { SCHEMA } from '../http/responses.ts'
 import { decodeValue, keyProblem } from '../kv/entry.ts'
 import { KV_STORE } from '../kv/gossip-kv.ts'
+import { readRecord, readRecords } from '../kv/gossip-records.ts'
 import type { KvTarget } from '../kv/kv-target.ts'
 import type { KvOperation } from '../kv/operations.ts'
 import { toSession } from '../kv/sessions.ts'
@@ -41,8 +42,7 @@ export class KvBrowser {
       return { ...(await readPage(strongKeys(strong.store, query.prefix), query)), backend: 'strong', isComplete: true }
     const store = await this.#stores.peek(KV_STORE)
     const source: KeySource = function* (after) {
-      for (const [key, { value }] of store?.entries(query.prefix, { after }) ?? [])
-        yield [key, decodeValue(value).value]
+      for (const { key, value } of readRecords(store, query.prefix, after)) yield [key, value]
     }
     const { isComplete = true } = this.#node.stores().find(({ name }) => name === KV_STORE) ?? {}
     return { ...(await readPage(source, query)), backend: 'gossip', isComplete }
@@ -51,8 +51,8 @@ export class KvBrowser {
   async get(key: string): Promise<KvValueResponse> {
     const { strong } = this.#kv
     const [[entry] = []] = strong === undefined ? [] : await read(strong.store, { type: 'get', key: FOLDERS.kv + key })
-    const stored = strong === undefined ? (await this.#stores.peek(KV_STORE))?.get(key) : entry
-    const { value, flags = 0n, session = '' } = stored === undefined ? {} : decodeValue(stored.value)
+    const stored = strong === undefined ? readRecord(await this.#stores.peek(KV_STORE), key) : entry && decodeValue(entry.value)
+    const { value, flags = 0n, session = '' } = stored ?? {}
     return {
       schema: SCHEMA,
       value: value === undefined ? null : preview(value, PREVIEW_BYTES.value),

@@ -3,7 +3,7 @@ import type { CatalogResource, CatalogView } from 'hearsay/plugins'
 import type { AgentNode } from '../options.ts'
 import { aclFilterHeader, mayReadCatalog } from './acl.ts'
 import type { BlockingQueries, Subscribe } from './blocking.ts'
-import { CatalogSelection } from './catalog-selection.ts'
+import { CatalogSelection, nodeNameOf } from './catalog-selection.ts'
 import { isConsistentRead } from './query.ts'
 import { CachedJson } from './response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse } from './route.ts'
@@ -57,8 +57,9 @@ export class CatalogReads {
   }
 
   /** Runs a blocking query. @param path - The route's path, which identifies `render` in the cache. */
-  async answer(request: ConsulRequest, path: string, dependency: Dependency, render: Render): Promise<ConsulResponse> {
-    const view = await this.viewOf(request, dependency)
+  async answer(request: ConsulRequest, path: string, scope: Dependency, render: Render): Promise<ConsulResponse> {
+    const view = await this.viewOf(request, scope)
+    const dependency: Dependency = scope.startsWith('node:') ? `node:${nodeNameOf(view, request.rest)}` : scope
     const { id, watchers } = this.#stateOf(view)
     const key = cacheKey(id, path, request)
     const subscribe: Subscribe = (wake) => watchers.add(dependency, wake)

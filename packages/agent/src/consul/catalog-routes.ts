@@ -51,7 +51,7 @@ export function catalogRoutes(reads: CatalogReads): ConsulRoute[] {
       return applyFilter(request, checks.sort(byNodeAndId), SHAPES.check)
     }),
     route('/v1/health/node/', oneNode, (selection, request) => {
-      const node = selection.view.node(request.rest)
+      const node = selection.node(request.rest)
       return applyFilter(request, node === undefined ? [] : checksOn(selection, node), SHAPES.check)
     }),
     route('/v1/health/state/', allChecks, (selection, request) => {
@@ -132,8 +132,8 @@ async function nodeServices(
   selection: CatalogSelection,
   request: ConsulRequest,
 ): Promise<{ Node: object | null; Services: readonly { readonly ID: string }[] | null }> {
-  const node = selection.view.node(request.rest)
-  const instances = selection.instances(selection.view.instancesOn(request.rest))
+  const node = selection.node(request.rest)
+  const instances = selection.instances(selection.view.instancesOn(node?.name ?? ''))
   const Services = await applyFilter(request, instances.map(serviceJson), SHAPES.service)
   return node === undefined ? { Node: null, Services: null } : { Node: nodeJson(node), Services }
 }

@@ -1,6 +1,13 @@
 import type { CatalogNode, CatalogView, ServiceInstance } from 'hearsay/plugins'
 import type { ConsulRequest } from './route.ts'
 
+/** Returns the name of the node that a client means. As in Consul, case does not matter, and an id works too. */
+export function nodeNameOf(view: CatalogView, text: string): string {
+  const wanted = text.toLowerCase()
+  const matches = ({ name, id }: CatalogNode): boolean => name.toLowerCase() === wanted || id.toLowerCase() === wanted
+  return (view.node(text) ?? view.nodes().find(matches))?.name ?? text
+}
+
 /** The part of the catalog that a request may see and has asked for with `?node-meta`, in the order of `?near`. */
 export class CatalogSelection {
   readonly view: CatalogView
@@ -18,6 +25,11 @@ export class CatalogSelection {
       const [key = '', ...value] = pair.split(':')
       return [key, value.join(':')]
     })
+  }
+
+  node(text: string): CatalogNode | undefined {
+    const name = nodeNameOf(this.view, text)
+    return this.mayRead('node', name) ? this.view.node(name) : undefined
   }
 
   nodes(nodes: readonly CatalogNode[] = this.view.nodes()): CatalogNode[] {

@@ -75,9 +75,12 @@ export function entryJson({ lockIndex, key, flags, value, session, createIndex, 
   }
 }
 
+/** The strong store's 4,096 bytes, less the folder and the session id that a lock adds. */
+const MAX_KEY_BYTES = 4000
+
 /** Returns why a key cannot be written, or undefined if it can. */
 export function keyProblem(key: string): string | undefined {
   if (key.startsWith('/')) return 'a key must not start with "/"'
   if (/[\p{Cc}\p{Cs}]/u.test(key)) return 'a key must be valid UTF-8 without control characters'
-  return Buffer.byteLength(key) > 512 ? 'a key must have at most 512 bytes' : undefined
+  return Buffer.byteLength(key) > MAX_KEY_BYTES ? `a key must have at most ${MAX_KEY_BYTES} bytes` : undefined
 }

@@ -1,8 +1,9 @@
-import { HearsayError, type ReplicatedStore, type StoredEntry } from 'hearsay'
+import { HearsayError, type ReplicatedStore } from 'hearsay'
 import type { StrongRange } from 'hearsay/plugins'
 import { ConsulError } from '../consul/route.ts'
 import { ChangeIndex } from './change-index.ts'
-import { decodeValue, encodeValue, type KvEntry, type Listing, type Watchable } from './entry.ts'
+import type { KvEntry, Listing, Watchable } from './entry.ts'
+import { encodeRecord, readRecord, readRecords, storedKey, storedRange } from './gossip-records.ts'
 import { shareReads } from '../shared-reads.ts'
 
 /** The name of the replicated store that holds the keys of agents without a strong store. */
@@ -25,29 +26,31 @@ export class GossipKv implements Watchable<KvEntry> {
   /** A replica that has not synced yet cannot tell that a key is absent, or that a list is complete. */
   readonly read: (range: StrongRange) => Promise<Listing<KvEntry>> = shareReads(async (range) => {
     const store = await this.#open()
-    if (!('key' in range) || store.get(range.key) === undefined) await this.#synced(store)
-    const found = 'key' in range ? [[range.key, store.get(range.key)] as const] : [...store.entries(range.prefix)]
-    const entries = found.flatMap(([key, stored]) => (stored === undefined ? [] : this.#toEntry(key, stored)))
-    return { entries, index: this.#changes.indexOf(range) }
+    if (!('key' in range) || readRecord(store, range.key) === undefined) await this.#synced(store)
+    const found = 'key' in range ? [readRecord(store, range.key) ?? []].flat() : [...readRecords(store, range.prefix)]
+    const entries = found.map((record) => {
+      const modifyIndex = this.#changes.indexOf({ key: storedKey(record.key) })
+      return { ...record, createIndex: Math.min(record.createIndex, modifyIndex), modifyIndex }
+    })
+    return { entries, index: this.#changes.indexOf(storedRange(range)) }
   })
 
   subscribe(range: StrongRange, listener: () => void): () => void {
-    return this.#changes.subscribe(range, listener)
+    return this.#changes.subscribe(storedRange(range), listener)
   }
 
   /** Writes even an unchanged value, which must win over a concurrent write that has not arrived yet. */
   async put(key: string, value: Buffer, flags: bigint): Promise<void> {
     const store = await this.#open()
-    const previous = store.get(key)
-    const createIndex = previous === undefined ? this.#nextIndex() : decodeValue(previous.value).createIndex
-    await store.set(key, encodeValue({ value, flags, createIndex, lockIndex: 0, session: '' }))
+    const createIndex = readRecord(store, key)?.createIndex ?? this.#nextIndex()
+    await store.set(storedKey(key), encodeRecord(key, { value, flags, createIndex, lockIndex: 0, session: '' }))
   }
 
   async delete(range: StrongRange): Promise<void> {
     const store = await this.#open()
     await this.#synced(store)
-    const keys = 'key' in range ? [range.key] : Array.from(store.entries(range.prefix), ([key]) => key)
-    await store.batch(keys.map((key) => ({ key, value: undefined })))
+    const keys = 'key' in range ? [range.key] : Array.from(readRecords(store, range.prefix), ({ key }) => key)
+    await store.batch(keys.map((key) => ({ key: storedKey(key), value: undefined })))
   }
 
   async #open(): Promise<ReplicatedStore> {
@@ -72,12 +75,6 @@ export class GossipKv implements Watchable<KvEntry> {
       throw new ConsulError(503, `this agent does not have all keys yet: ${causes}; try again`)
     })
     this.#isSynced = true
-  }
-
-  #toEntry(key: string, stored: StoredEntry): KvEntry {
-    const value = decodeValue(stored.value)
-    const modifyIndex = this.#changes.indexOf({ key })
-    return { ...value, key, createIndex: Math.min(value.createIndex, modifyIndex), modifyIndex }
   }
 
   #nextIndex(): number {

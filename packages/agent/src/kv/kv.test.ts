@@ -35,11 +35,32 @@ describe.each([
   it('rejects bad requests without writing', async () => {
     const a = await KvAgent.start('a', options)
     const paths = ['', 'k?cas=', 'k?flags=-1', 'k?flags=18446744073709551616', 'k?cas=1&acquire=x', '%2Fk', 'k%00']
-    for (const path of [...paths, 'k'.repeat(513)]) expect((await a.call(`PUT kv/${path}`)).status, path).toBe(400)
+    for (const path of [...paths, 'k'.repeat(4001)]) expect((await a.call(`PUT kv/${path}`)).status, path).toBe(400)
     expect((await a.call('PUT kv/k', 'x'.repeat(524_289))).status).toBe(413)
     expect((await a.call('DELETE kv/')).status).toBe(400)
     expect(await a.text('GET kv/?keys')).toBe('[]')
-    expect(await a.text(`PUT kv/${'k'.repeat(512)}`, 'x'.repeat(524_288))).toBe('true')
+    expect(await a.text(`PUT kv/${'k'.repeat(4000)}`, 'x'.repeat(524_288))).toBe('true')
+  })
+
+  it('stores, lists, watches and deletes keys as long as those of Vault, and keeps them on disk', async () => {
+    const dataDir = await mkdtemp(join(tmpdir(), 'hearsay-kv-'))
+    onTestFinished(() => rm(dataDir, { recursive: true, force: true }))
+    const folder = `${'é😀'.repeat(70)}/`
+    const keys = [...'abcdef'].map((name, at) => folder + name.repeat([579, 1, 3579][at % 3] ?? 0))
+    const first = await KvAgent.start('a', { ...options, dataDir })
+    for (const key of ['a', ...keys, '😀']) expect(await first.text(`PUT kv/${key}`, key)).toBe('true')
+    await first.agent.close()
+    const a = await KvAgent.start('a', { ...options, dataDir })
+    for (const key of keys) expect(await a.text(`GET kv/${key}?raw`)).toBe(key)
+    expect(JSON.parse(await a.text('GET kv/?keys'))).toEqual(['a', ...keys, '😀'])
+    const [tree, last] = [`${folder}${'c'.repeat(1000)}`, keys[5] ?? '']
+    expect(JSON.parse(await a.text(`GET kv/${tree}?recurse`))).toMatchObject([{ Key: keys[2] }])
+    const paths = [`GET kv/${tree}?keys&`, `GET kv/${last}?`]
+    const indexes = await Promise.all(paths.map(async (path) => (await a.call(path)).index))
+    const blocked = paths.map((path, at) => a.call(`${path}index=${indexes[at]}`))
+    for (const path of [last, `${tree}?recurse`]) await a.call(`DELETE kv/${path}`)
+    await Promise.all(blocked)
+    expect(JSON.parse(await a.text(`GET kv/${folder}?keys`))).toEqual([0, 1, 3, 4].map((at) => keys[at]))
   })
 
   it('wakes blocking queries on another agent for deletions, but not for unrelated writes', async () => {

@@ -1,7 +1,8 @@
 import { aclFilterHeader, hasRuleFor } from '../consul/acl.ts'
+import { nodeNameOf } from '../consul/catalog-selection.ts'
 import { parseGoDuration } from '../consul/go-duration.ts'
 import { jsonBody, JsonFields } from '../consul/json-body.ts'
-import { isUuid, requireRest } from '../consul/query.ts'
+import { requireRest } from '../consul/query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
 import { blockingRead } from './blocking-read.ts'
 import { type KvTarget, requireStrong } from './kv-target.ts'
@@ -33,7 +34,7 @@ export function sessionRoutes(target: KvTarget): ConsulRoute[] {
 
 /** @throws ConsulError 500, as Consul does, unless the text has the form of a session id. */
 export function checkSessionId(id: string): void {
-  if (isUuid(id)) return
+  if (/^[\da-f-]{36}$/i.test(id)) return // Consul ignores where the dashes are
   throw new ConsulError(500, 'failed session lookup: index error: UUID must be 36 characters')
 }
 
@@ -43,11 +44,14 @@ function idOf(request: ConsulRequest): string {
 }
 
 async function create(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> {
-  const settings = readSettings(request.body.length === 0 ? new JsonFields({}) : jsonBody(request), target.agentName)
-  const ttlMs = readTtl(settings.ttl)
-  request.permissions.require('session', settings.node, 'write')
+  const given = readSettings(request.body.length === 0 ? new JsonFields({}) : jsonBody(request), target.agentName)
+  const ttlMs = readTtl(given.ttl)
+  request.permissions.require('session', given.node, 'write')
   const { sessions, monitor } = requireStrong(target, 'Sessions')
-  const problem = bindingProblem(await target.catalog(), settings)
+  const view = await target.catalog()
+  const settings = { ...given, node: nodeNameOf(view, given.node) }
+  request.permissions.require('session', settings.node, 'write')
+  const problem = bindingProblem(view, settings)
   if (problem !== undefined) throw new ConsulError(500, problem)
   await monitor.announce()
   return { json: { ID: await sessions.create({ ...settings, graceMs: monitor.graceMs }, ttlMs) } }

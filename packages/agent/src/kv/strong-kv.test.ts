@@ -297,6 +297,37 @@ describe('a prefix that is larger than one read', () => {
     await a.fill('many/', 20_001, 0)
     expect(JSON.parse(await a.text('GET kv/many/?keys'))).toHaveLength(20_001)
   })
+
+  it('is listed in smaller pages if its keys are long', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    const b = await KvAgent.start('b', STRONG, a)
+    await a.fill('k'.repeat(3990), 4500, 0)
+    expect(JSON.parse(await b.text('GET kv/?keys'))).toHaveLength(4500)
+  })
+})
+
+describe('odd input that Consul accepts', () => {
+  it.each(['7'.repeat(36), `${'7'.repeat(34)}--`])('treats %s as the id of a missing session', async (id) => {
+    const a = await KvAgent.start('a', STRONG)
+    expect([await a.text(`GET session/info/${id}`), await a.text(`PUT session/destroy/${id}`)]).toEqual(['[]', 'true'])
+    expect((await a.call(`PUT session/renew/${id}`)).status).toBe(404)
+  })
+
+  it('binds a session to a node whose name is in another case, and locks a key of the greatest length', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    const [id, key] = [await a.session({ Node: 'A', LockDelay: '1s' }), 'k'.repeat(4000)]
+    expect(await a.text(`PUT kv/${key}?acquire=${id}`)).toBe('true')
+    await a.call(`PUT session/destroy/${id}`)
+    expect(await a.pair(key)).not.toHaveProperty('Session')
+  })
+
+  it('accepts the empty transaction of a Go client, and any text as a session', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    const statusOf = async (body: string | object): Promise<number> => (await a.call('PUT txn', body)).status
+    const step = (Verb: string, Session: string): object => [{ KV: { Verb, Key: 'k', Session } }]
+    expect([await statusOf('null'), await statusOf(step('set', 'x'.repeat(5000)))]).toEqual([200, 200])
+    for (const id of ['x'.repeat(5000), `${await a.session()}/..`]) expect(await statusOf(step('lock', id))).toBe(409)
+  })
 })
 
 describe('/v1/txn', () => {

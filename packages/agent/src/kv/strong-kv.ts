@@ -1,4 +1,5 @@
 import type { StrongEntry, StrongRange, StrongStore } from 'hearsay/plugins'
+import { isUuid } from '../consul/query.ts'
 import { ConsulError } from '../consul/route.ts'
 import { PENDING_REVISION, planCommit, toKvEntry } from './commit-plan.ts'
 import { ConcurrencyLimit } from './concurrency-limit.ts'
@@ -110,7 +111,7 @@ export class StrongKv implements Watchable<KvEntry> {
 /** Returns the keys of the strong store that decide the outcome of a step. */
 function dependenciesOf({ verb, key, session = '' }: KvOperation): string[] {
   if (isTreeVerb(verb)) return []
-  const usesSession = session !== '' && ['lock', 'unlock', 'check-session'].includes(verb)
+  const usesSession = isUuid(session) && ['lock', 'unlock', 'check-session'].includes(verb)
   return [
     FOLDERS.kv + key,
     ...(usesSession ? [validKey(session)] : []),

@@ -20,8 +20,9 @@ export const FOLDERS = {
 export const MAX_OPERATIONS = 128
 
 const PROBE_INTERVAL_MS = 1000
-/** This many keys of the greatest length fit into one response of the embedded store. */
 const KEYS_PER_PAGE = 20_000
+/** This many keys of the greatest length fit into one response of the embedded store. */
+const LONG_KEYS_PER_PAGE = 3000
 
 /** Reads one folder of the strong store for blocking queries. All of them share one watch, which the first read starts. */
 export class StrongReader {
@@ -89,16 +90,23 @@ function within(folder: string, range: StrongRange): StrongRange {
 }
 
 /** Reads a range of any size without its values. The revision is that of the first page. */
-export async function readKeys(store: StrongStore, range: StrongRange): Promise<StrongSnapshot> {
+export function readKeys(store: StrongStore, range: StrongRange): Promise<StrongSnapshot> {
+  return readPages(store, range, KEYS_PER_PAGE).catch((error: unknown) => {
+    if (!(error instanceof HearsayError) || error.code !== 'ERR_TOO_LARGE') throw error
+    return readPages(store, range, LONG_KEYS_PER_PAGE)
+  })
+}
+
+async function readPages(store: StrongStore, range: StrongRange, limit: number): Promise<StrongSnapshot> {
   const entries: StrongEntry[] = []
   for (let firstRevision: number | undefined; ; ) {
     const { results, revision } = await store.transact({
-      operations: [{ type: 'get', ...range, keysOnly: true, limit: KEYS_PER_PAGE, after: entries.at(-1)?.key }],
+      operations: [{ type: 'get', ...range, keysOnly: true, limit, after: entries.at(-1)?.key }],
     })
     const [page = []] = results
     firstRevision ??= revision
     for (const entry of page) entries.push(entry)
-    if (page.length < KEYS_PER_PAGE) return { entries, revision: firstRevision }
+    if (page.length < limit) return { entries, revision: firstRevision }
   }
 }
 

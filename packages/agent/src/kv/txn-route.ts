@@ -50,6 +50,7 @@ async function readOperations(body: Buffer): Promise<KvOperation[]> {
   } catch (error) {
     throw parseError(body.length === 0 ? 'EOF' : errorMessage(error))
   }
+  if (items === null) return [] // Go's encoding of an empty list
   if (!Array.isArray(items)) throw parseError('it must be an array of operations')
   if (items.length > MAX_OPERATIONS)
     throw new ConsulError(413, `Transaction contains too many operations (${items.length} > ${MAX_OPERATIONS})`)
@@ -64,15 +65,18 @@ function readOperation(item: JsonFields): KvOperation[] {
   if (fields === undefined) return []
   const text = fields.string('Value') ?? ''
   const value = Buffer.from(text, 'base64')
-  if (value.toString('base64') !== text.replace(/[\r\n]/g, '')) throw parseError('illegal base64 data in Value')
+  if (!isBase64(text.replace(/[\r\n]/g, ''))) throw parseError('illegal base64 data in Value')
   const uint64 = (name: string): bigint => {
     const number = fields.raw(name) ?? 0n
     if (typeof number === 'bigint' && BigInt.asUintN(64, number) === number) return number
     throw parseError(`${name} must be a whole number from 0 to 18446744073709551615`)
   }
   const [verb = '', key = '', session = ''] = ['Verb', 'Key', 'Session'].map((name) => fields.string(name))
-  if (session.length > 36 || session.includes('/')) throw parseError('Session must be a session id')
   return [{ verb, key, value, session, flags: uint64('Flags'), index: uint64('Index') }]
+}
+
+function isBase64(text: string): boolean {
+  return text.length % 4 === 0 && /^[A-Za-z\d+/]*={0,2}$/.test(text)
 }
 
 function parseError(reason: string): ConsulError {

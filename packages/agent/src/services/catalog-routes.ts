@@ -29,8 +29,11 @@ export function externalNodeRoutes(
       const wanted = body.string('Datacenter')?.toLowerCase() || datacenter
       if (wanted !== datacenter && request.query.get('dc')) fail('?dc= and the Datacenter in the body differ')
       if (wanted !== datacenter) return router.forward(wanted, request, route(verb, edit))
-      if (/\p{Cc}/u.test(name)) throw new ConsulError(400, 'A node name must not contain control characters')
       request.permissions.require('node', name, 'write')
+      if (/\p{Cc}/u.test(name) || Buffer.byteLength(name) > 255) {
+        if (verb === 'deregister') return { json: true }
+        throw new ConsulError(400, 'A node name must have at most 255 bytes, and no control characters')
+      }
       const isMember = node.members().some((member) => member.name === name && member.status !== 'left')
       await nodes.update(name, (parts) => {
         if (isMember && (verb === 'register' || parts.node === undefined))

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError, type NodeWarning, type ReplicatedStore } from 'hearsay'
@@ -166,6 +167,11 @@ function prefixOf(name: string): string {
   return `${name}\n`
 }
 
+/** A key of a store has at most 512 bytes. The record's value has the id too. */
+function keyOf(prefix: string, id: string): string {
+  return prefix + (Buffer.byteLength(prefix + id) <= 512 ? id : createHash('sha256').update(id).digest('hex'))
+}
+
 function namesIn(store: ReplicatedStore<unknown>): Set<string> {
   return new Set([...store.entries()].map(([key]) => nameOf(key)))
 }
@@ -203,8 +209,8 @@ function planWrites(
 function toRecords(name: string, { node, services, checks }: ExternalParts): Map<string, unknown> {
   const records = new Map<string, unknown>()
   if (node === undefined) return records
-  for (const [id, service] of services) records.set(`${prefixOf(name)}service/${id}`, service)
+  for (const [id, service] of services) records.set(keyOf(`${prefixOf(name)}service/`, id), service)
   for (const [id, check] of checks)
-    if (check.serviceId === '' || services.has(check.serviceId)) records.set(`${prefixOf(name)}check/${id}`, check)
+    if (check.serviceId === '' || services.has(check.serviceId)) records.set(keyOf(`${prefixOf(name)}check/`, id), check)
   return records.set(`${prefixOf(name)}node`, node)
 }
