@@ -1,12 +1,12 @@
-import type { HearsayNode } from 'hearsay'
+import type { AgentNode } from './options.ts'
 
 /** Tracks whether the agent is ready to receive traffic. */
 export class Readiness {
-  readonly #node: HearsayNode
+  readonly #node: AgentNode
   #hasJoined = false
   #isLeaving = false
 
-  constructor(node: HearsayNode) {
+  constructor(node: AgentNode) {
     this.#node = node
     void node.ready.then(() => (this.#hasJoined = true))
   }
@@ -15,7 +15,8 @@ export class Readiness {
   get notReadyReason(): string | undefined {
     if (this.#node.isClosed) return 'the agent has stopped'
     if (this.#isLeaving) return 'the agent is leaving the cluster'
-    return this.#hasJoined ? undefined : 'no seed has responded yet'
+    if (!this.#hasJoined) return 'no seed has responded yet'
+    return this.#node.catalog.isReady ? undefined : 'the catalog has not been received yet'
   }
 
   /** Marks the agent as not ready because it is leaving. */

@@ -88,6 +88,14 @@ describe('the HTTP API', () => {
     expect(await call(agent, 'GET', 'health/ready')).toEqual({ status: 503, body: { schema: 1, ready: false, reason } })
   })
 
+  it('is not ready while DNS cannot answer from the catalog', async () => {
+    const agent = await start()
+    await agent.node.ready
+    Object.defineProperty(agent.node.catalog, 'isReady', { value: false })
+    const reason = 'the catalog has not been received yet'
+    expect(await call(agent, 'GET', 'health/ready')).toEqual({ status: 503, body: { schema: 1, ready: false, reason } })
+  })
+
   it('joins, sets tags, sends events and leaves', async () => {
     const a = await start()
     const b = await start({ name: 'b' })

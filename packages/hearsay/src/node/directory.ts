@@ -205,6 +205,11 @@ export class MemberDirectory {
     return lists.length === 1 ? (lists[0] as PeerId[]) : ([] as PeerId[]).concat(...lists) // flat() is far slower
   }
 
+  /** Returns the names of the live members that have mounted a protocol, but cannot use it with this node. */
+  incompatible(protocol: number): string[] {
+    return this.#names((group) => group.mismatches.has(protocol))
+  }
+
   /** Implements `node.protocols()`. */
   status(): ProtocolStatus[] {
     return this.#mounted.map(({ protocol: { name, id, version } }) => ({
@@ -212,7 +217,7 @@ export class MemberDirectory {
       id,
       version,
       compatible: this.#names((group) => group.versions.has(id)),
-      incompatible: this.#names((group) => group.mismatches.has(id)),
+      incompatible: this.incompatible(id),
       missing: this.#names((group) => !group.versions.has(id) && !group.mismatches.has(id) && !group.isExcluded),
     }))
   }
@@ -323,6 +328,10 @@ class ProtocolView implements ProtocolPeers {
       this.#peers = this.#directory.peersOf(this.#protocol)
     }
     return this.#peers
+  }
+
+  get incompatible(): readonly string[] {
+    return this.#directory.incompatible(this.#protocol)
   }
 
   get liveCount(): number {

@@ -210,6 +210,8 @@ export interface MountedProtocol<L, E extends LayerEvent>
 
 /** The other live members that speak a compatible version of a protocol. */
 export interface ProtocolPeers extends Peers {
+  /** The names of the live members that are not among these, because they speak only other versions of the protocol. */
+  readonly incompatible: readonly string[]
   /** Returns the highest version that both this node and a peer speak, or `undefined` if there is none. */
   versionOf(peer: PeerId): number | undefined
   /** Returns a peer's instance id, which is random and changes at each start, or `undefined` if it is not one of these. */

@@ -4,6 +4,7 @@ import { checkOptionTypes } from '../../node/option-types.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { INVALIDATION_PROTOCOL, Invalidations } from '../../protocols/dissemination/invalidation/index.ts'
 import { ring } from '../ring/index.ts'
+import { watchIncompatible } from '../shared/context.ts'
 import { DrainState } from '../shared/drain-state.ts'
 import type { Cache, CacheApi, CacheOptions, CachePluginOptions, CachePluginStats, CacheGapReason } from './api.ts'
 import { searchForMembers } from './member-search.ts'
@@ -38,11 +39,10 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
       const caches = new Map<string, CacheControl>()
       const instance = Number.parseInt(node.instance, 16)
       const clock = (): number => host.elapsed()
-      const mounted = context.mount(
-        INVALIDATION_PROTOCOL,
-        (env, peers) =>
-          new Invalidations(env, { instance, peers, clock, failedTimeoutMs, isReady: () => state.isReady }),
-      )
+      const mounted = context.mount(INVALIDATION_PROTOCOL, (env, peers) => {
+        const isReady = (): boolean => state.isReady && peers.incompatible.length === 0
+        return new Invalidations(env, { instance, peers, clock, failedTimeoutMs, isReady })
+      })
       const { layer } = mounted
       /** The caches of the invalidations that are waiting for Redis. */
       const waiting = new Set<{ readonly name: string }>()
@@ -88,6 +88,7 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
         const deadline = host.now() + FINAL_WAIT_MS
         await state.until(() => !layer.isPending || host.now() >= deadline)
       })
+      watchIncompatible(context, mounted.peers, () => context.run(() => layer.watermark.declareGap()))
       searchForMembers(context, layer, () => mounted.peers.neighbors.length, failedTimeoutMs)
       context.hook('close', async () => void (await Promise.all([...caches.values()].map((open) => open.close()))))
       context.stats(() => {

@@ -52,7 +52,8 @@ export class CrdtRegistry {
         const isNearby = (peer: PeerId): boolean =>
           members.locationOf(peer).region === members.locationOf(env.self).region
         const isMember = (node: string): boolean => members.neighbors.some((peer) => membership.nameOf(peer) === node)
-        return new CrdtReplicator(env, settings.name, clock, { ...ports, members, isNearby, isMember })
+        const incompatible = (): string[] => [...members.incompatible, ...discovery.peers.incompatible]
+        return new CrdtReplicator(env, settings.name, clock, { ...ports, members, isNearby, isMember, incompatible })
       },
       { listensTo: [tree, discovery] },
     )

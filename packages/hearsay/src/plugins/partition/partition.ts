@@ -6,6 +6,7 @@ import type * as guard from '../../protocols/guard/index.ts'
 import { PartitionGuard } from '../../protocols/guard/index.ts'
 import { PARTITION_PROTOCOL } from '../../protocols/guard/partition/protocol.ts'
 import type { Finding } from '../../transport/ports.ts'
+import { watchIncompatible } from '../shared/context.ts'
 import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.ts'
 
 /** The part of a data plugin that runs the data and verification phases of healing. */
@@ -51,7 +52,11 @@ export class Partition {
     mounted.on('lease', () => this.#leaseListeners.forEach((listener) => listener()))
     this.#guard = mounted.layer
     this.#guard.setMayBootstrap(false)
-    void node.ready.then(() => this.#guard.setMayBootstrap(true))
+    // members of another version may have a majority of their own
+    const update = (): void =>
+      void node.ready.then(() => this.#guard.setMayBootstrap(mounted.peers.incompatible.length === 0))
+    update()
+    watchIncompatible(context, mounted.peers, update)
     const swim = membership.swim.layer
     mounted.on('voter-missing', ({ instanceId, peer }) =>
       context.run(() => swim.checkExit({ node: this.#nameOf(peer), peer }, () => this.#guard.onRefused(instanceId))),

@@ -19,6 +19,8 @@ export interface RingContext {
   readonly isNodeBusy: () => boolean
   /** Returns false if the ring requires a quorum, and the node has none. */
   readonly hasQuorum: () => boolean
+  /** Describes the live members that speak another version of the protocol, and may serve any key, if there are any. */
+  readonly describeIncompatible: () => string | undefined
   /** Wraps every call that changes the ownership. */
   readonly run: <T>(action: () => T) => T
   /** Emits a warning about this ring. */

@@ -7,7 +7,8 @@ import { RingLayer } from '../../protocols/sharding/ring-layer.ts'
 import { ByteReader } from '../../protocols/state/encoding/byte-reader.ts'
 import { partition } from '../partition/index.ts'
 import { type RequestContext, rpc } from '../rpc/index.ts'
-import { nameOf } from '../shared/context.ts'
+import { escapeForTerminal } from '../../base/escape-for-terminal.ts'
+import { nameOf, watchIncompatible } from '../shared/context.ts'
 import { encodeStructured } from '../shared/structured-codec.ts'
 import { checkName, checkNoOptions } from '../shared/validation.ts'
 import type { RingApi, RingOptions, RingStats } from './api.ts'
@@ -48,6 +49,12 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       const isNodeBusy = (): boolean => {
         for (const open of rings.values()) if (open.isBusy) return true
         return false
+      }
+      const describeIncompatible = (): string | undefined => {
+        const names = escapeForTerminal(mounted.peers.incompatible.slice(0, 5).join(', '))
+        return names === ''
+          ? undefined
+          : `members of another version may serve its keys; upgrade or stop them: ${names}`
       }
       let isLeaving = false
       /** Set if the node closes while work runs. Peers then get no consent, and wait as after a crash. */
@@ -109,6 +116,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       }
       const updateWeights = (): void => rings.forEach((open) => open.updateWeight())
       context.membership.swim.on('member-updated', ({ member }) => member.node === node.name && updateWeights())
+      watchIncompatible(context, mounted.peers, updateWeights)
       context.onEvent(({ type }) => (type as string) === 'partition' && updateWeights())
 
       // The handoff starts in `leave`, while hooks can still write to stores, and may continue in `drain`.
@@ -162,13 +170,16 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
               call,
               isNodeBusy,
               hasQuorum,
+              describeIncompatible,
               run,
               warn,
             },
             {
               node,
               isEligible: () =>
-                hasQuorum() && Object.entries(settings.tags).every(([tag, value]) => node.tags[tag] === value),
+                hasQuorum() &&
+                describeIncompatible() === undefined &&
+                Object.entries(settings.tags).every(([tag, value]) => node.tags[tag] === value),
               sendLoad: (member, load) => run(() => mounted.layer.sendLoad(name, member, load)),
               nameOf: (peer) => nameOf(context, peer),
               updateLease,

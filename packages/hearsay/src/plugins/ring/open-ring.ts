@@ -29,7 +29,7 @@ const SCAN_RETRY_MS = 500
 /** What an open ring needs from its plugin. */
 export interface RingOwner {
   readonly node: BaseNode
-  /** Returns whether the node's tags and quorum allow it to own keys. */
+  /** Returns whether the node's tags, its quorum and the versions of its peers allow it to own keys. */
   isEligible(): boolean
   sendLoad(member: string, load: number): void
   nameOf(peer: PeerId): string
@@ -251,14 +251,15 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
 
   /** Says what keeps this node from serving all of its keys. */
   describeWait(): string {
-    const { ownership } = this.context
+    const { ownership, describeIncompatible } = this.context
     const waits = ownership.awaited.slice(0, 3).map(({ peer, shards }) => {
       const problem = shards === 0 ? 'has not confirmed a change' : `has not handed over ${shards} shard(s)`
       return `${this.#owner.nameOf(peer)} ${problem}`
     })
     if (this.#lacksMajority()) waits.push(NO_MAJORITY)
     return (
-      waits.join(', ') || 'the node has not joined its cluster, or has not heard from every member that may hold keys'
+      describeIncompatible() ??
+      (waits.join(', ') || 'the node has not joined its cluster, or has not heard from every member that may hold keys')
     )
   }
 
@@ -331,7 +332,8 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   }
 
   #isReady(): boolean {
-    return this.context.ownership.isReady && !this.#sender.isSendingOwnKey && this.context.hasQuorum()
+    const { ownership, hasQuorum, describeIncompatible } = this.context
+    return ownership.isReady && !this.#sender.isSendingOwnKey && hasQuorum() && describeIncompatible() === undefined
   }
 
   #lacksMajority(): boolean {

@@ -1,7 +1,7 @@
 import { errorMessage } from '../../base/errors.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { Member } from '../../node/api.ts'
-import type { PluginContext } from '../../node/plugin.ts'
+import type { PluginContext, ProtocolPeers } from '../../node/plugin.ts'
 
 /** A plugin's context, whatever its statistics are. */
 export type Context = Omit<PluginContext, 'stats'>
@@ -29,6 +29,17 @@ export function warnOfCallback(context: Context, option: string, error: unknown)
 /** Returns the name of a peer, or its address if it is no longer a member. */
 export function nameOf({ membership }: Context, peer: PeerId): string {
   return membership.nameOf(peer) ?? membership.addressOf(peer)
+}
+
+/** Calls a listener when the first live member with another version of a protocol joins, and when the last one is gone. */
+export function watchIncompatible({ membership }: Context, peers: ProtocolPeers, listener: () => void): void {
+  let isMixed = false
+  for (const type of ['member-joined', 'member-updated', 'member-gone'] as const)
+    membership.swim.on(type, () => {
+      if (isMixed === peers.incompatible.length > 0) return
+      isMixed = !isMixed
+      listener()
+    })
 }
 
 /** Returns the member that has a peer id. */

@@ -57,8 +57,9 @@ export function missingFindings({ subject, missing }: Pick<Syncing, 'subject' | 
   return [
     {
       code: 'ERR_NOT_CAUGHT_UP',
-      message: `the state of ${subject} is unknown, because members that may hold it are unreachable: ${names}`,
-      advice: 'Reconnect them. If they are gone for good, call node.remove(NAME) or run `hearsay remove NAME`',
+      message: `the state of ${subject} is unknown, because members that may hold it are unreachable or run another version: ${names}`,
+      advice:
+        'Reconnect or upgrade them. If they are gone for good, call node.remove(NAME) or run `hearsay remove NAME`',
     },
   ]
 }

@@ -14,7 +14,7 @@ export interface InvalidationNode {
   readonly peers: Peers & { instanceOf(peer: PeerId): number | undefined; locationOf(peer: PeerId): MemberLocation }
   /** Returns a monotonic time in milliseconds that, unlike `Env.now`, advances while the node is paused. */
   readonly clock: () => number
-  /** Returns whether the node is in a cluster. */
+  /** Returns whether the node is in a cluster, and no member speaks only another version of this protocol. */
   readonly isReady: () => boolean
   /** How long a majority waits for a failed member, in milliseconds. */
   readonly failedTimeoutMs: number

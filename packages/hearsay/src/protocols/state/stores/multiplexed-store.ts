@@ -45,6 +45,8 @@ const TICK_TIMER = 16
 const TICK_MS = 250
 /** The interval at which a hello is repeated until the peer responds. */
 const HELLO_RETRY_MS = 3000
+/** The maximum number of unanswered hellos of a search. */
+const MAX_HELLOS = 32
 /** While its storage fails, a replica keeps the writes of its peers in memory, up to about this many bytes. */
 const MAX_UNSAVED_BYTES = 33_554_432
 const MESSAGE_BYTES = 1024
@@ -68,6 +70,10 @@ export class MultiplexedStore {
   #status: number
   /** Undefined until the node has joined its cluster. */
   #search: PeerSearch | undefined
+  /** The members that the search cannot ask, because they speak another version of it. Hellos take its place. */
+  #unsearchable: PeerId[] = []
+  /** How many of those the current search has greeted. */
+  #greeted = 0
   #catchUp: { readonly task: CatchUp; readonly callbacks: ((wasInterrupted: boolean) => void)[] } | undefined
   #handover: Handover | undefined
   #isTicking = false
@@ -113,12 +119,17 @@ export class MultiplexedStore {
 
   /** The unreachable members that the first sync waits for. A replica that has synced before is complete without them. */
   get missing(): readonly string[] {
-    return this.isCatchingUp ? (this.#search?.missing ?? []) : []
+    return this.isCatchingUp ? [...(this.#search?.missing ?? []), ...(this.#ports.members.incompatible ?? [])] : []
   }
 
   /** Continues the search for peers. Returns it if no further replica is expected among the live members. */
   finishSearch(): PeerSearch | undefined {
     this.#search?.poll()
+    const room = MAX_HELLOS - this.peers.live.filter(({ status }) => status === undefined).length
+    const next = this.#unsearchable.slice(this.#greeted, this.#greeted + Math.max(0, room))
+    this.#greeted += next.length
+    this.#meet(next, true)
+    if (next.length > 0 || this.#greeted < this.#unsearchable.length) return undefined
     return this.#search?.isOver === true ? this.#search : undefined
   }
 
@@ -176,7 +187,9 @@ export class MultiplexedStore {
 
   /** Starts a new search for peers. Must be called when the node has joined its cluster. */
   findPeers(): void {
-    const { rendezvous, hasJoined } = this.#ports
+    const { rendezvous, members, hasJoined } = this.#ports
+    this.#unsearchable = members.neighbors.filter((id) => !rendezvous.includes(id))
+    this.#greeted = 0
     if (hasJoined()) this.#search = rendezvous.search(this.interest)
     rendezvous.lookup(this.interest)
     this.#advance()
@@ -190,16 +203,16 @@ export class MultiplexedStore {
 
   /** Greets members that are said to have the store open. */
   onPeersFound(found: readonly PeerId[]): void {
-    for (const id of found) {
-      if (!this.#ports.members.includes(id) || this.peers.get(id) !== undefined) continue
-      const peer = this.peers.add(id, false)
-      if (peer !== undefined) this.#greet(peer)
-    }
+    this.#meet(found, false)
     this.#advance()
   }
 
   /** A known peer that joins has restarted or was partitioned, so its status is no longer known. */
   onMemberJoined(id: PeerId): void {
+    if (this.#ports.members.includes(id) && !this.#ports.rendezvous.includes(id)) {
+      this.#unsearchable.push(id)
+      this.#tickLater()
+    }
     if (this.peers.get(id) === undefined) return
     this.peers.remove(id)
     this.onPeersFound([id])
@@ -248,7 +261,33 @@ export class MultiplexedStore {
       if (peer.status === undefined && this.#env.now() - peer.greetedAt >= HELLO_RETRY_MS) this.#greet(peer)
     this.#catchUp?.task.onTick()
     this.#handover?.onTick()
+    if (!this.#isBusy) this.#bridgeVersions()
     this.#tickLater()
+  }
+
+  /** Members of another version cannot find this replica either. One peer among them introduces it to the rest. */
+  #bridgeVersions(): void {
+    const { members, rendezvous } = this.#ports
+    this.#unsearchable = [...new Set(this.#unsearchable)].filter(
+      (id) => members.includes(id) && !rendezvous.includes(id),
+    )
+    if (this.#unsearchable.some((id) => this.peers.get(id) !== undefined)) return
+    this.#meet(
+      sampleItems(this.#unsearchable, 1, () => this.#env.random()),
+      true,
+    )
+  }
+
+  #meet(ids: readonly PeerId[], mayEvict: boolean): void {
+    for (const id of ids) {
+      if (!this.#ports.members.includes(id) || this.peers.get(id) !== undefined) continue
+      const peer = this.peers.add(id, mayEvict)
+      if (peer !== undefined) this.#greet(peer)
+    }
+  }
+
+  get #isBusy(): boolean {
+    return this.#catchUp !== undefined || this.#handover !== undefined
   }
 
   #hasRoomFor(message: Addressed): boolean {
@@ -265,7 +304,7 @@ export class MultiplexedStore {
   }
 
   #tickLater(): void {
-    const isBusy = this.#catchUp !== undefined || this.#handover !== undefined
+    const isBusy = this.#isBusy || this.#unsearchable.length > 0
     if (this.#isTicking || !(isBusy || this.peers.live.some(({ status }) => status === undefined))) return
     this.#isTicking = true
     this.#env.setTimer(TICK_MS, TICK_TIMER, 0)

@@ -6,6 +6,8 @@ import { REPLICA_STATUS } from './messages.ts'
 
 /** The members that support stores. */
 export interface StoreMembers extends PeerSampler {
+  /** The names of the live members that support only another version of stores. */
+  readonly incompatible?: readonly string[]
   includes(peer: PeerId): boolean
   /** Also accepts this node's own id. */
   locationOf(peer: PeerId): MemberLocation

@@ -26,7 +26,7 @@ export class CatchUp {
 
   /** The members that the first sync waits for. A replica that has synced before is complete without them. */
   get missing(): readonly string[] {
-    return this.#value.isSynced || this.#hasSynced ? [] : this.#search.search.missing
+    return this.#value.isSynced || this.#hasSynced ? [] : this.#search.missing
   }
 
   /** The reason why the replica cannot catch up, if the only states that it lacks cannot be merged or have gone. */

@@ -16,6 +16,8 @@ export interface CrdtReplicatorPorts {
   hasJoined?(): boolean
   /** Returns whether the node with this name is one of `members`. Default: unknown. */
   isMember?(node: string): boolean
+  /** Returns the names of the live members that may have a value, but speak another version. Default: none. */
+  incompatible?(): readonly string[]
   /** Returns whether a peer is in this node's region. Default: all are. */
   isNearby?(peer: PeerId): boolean
 }

@@ -34,6 +34,11 @@ export class ReplicaSurvey {
     )
   }
 
+  /** The names of the members that may have a replica, but cannot be asked. */
+  get missing(): readonly string[] {
+    return [...new Set([...this.search.missing, ...(this.#ports.incompatible?.() ?? [])])]
+  }
+
   /** Whether no further replica is to be expected among the live members. */
   get isComplete(): boolean {
     return (this.#ports.hasJoined?.() ?? true) && this.search.isOver && this.#unanswered.length === 0
