@@ -15,6 +15,8 @@ jobs:
         suite: [simulation, loopback, interop, nightly]
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the check `upgrade` builds the previous version
       - uses: actions/setup-node@v4
         with:
           node-version: '24'

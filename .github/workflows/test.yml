@@ -16,6 +16,8 @@ jobs:
         node: ['20.19', '22', '24']
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the check `upgrade` builds the previous version
       - uses: actions/setup-node@v4
         with:
           node-version: ${{ matrix.node }}

@@ -21,6 +21,7 @@ const DEBIAN_PEERS = [
   'nginx',
   'bind9-dnsutils',
   'spin',
+  'patroni',
 ] as const
 
 /** The programs that Debian does not package, with the versions that the tests were written against. */
@@ -32,6 +33,8 @@ const CONDA_PEERS = {
   coredns: '1.8.4',
   etcd: '3.4.16',
   seaweedfs: '4.18',
+  vault: '1.21.4',
+  opentofu: '1.11.5',
   'kubernetes-server': '1.34.3',
   'kubernetes-client': '1.34.3',
   'upstream-prometheus': '2.34.0', // Debian's build has no Consul discovery
@@ -42,6 +45,7 @@ const EXECUTABLES: Readonly<Record<string, string>> = {
   iproute2: 'ip',
   nftables: 'nft',
   seaweedfs: 'weed',
+  opentofu: 'tofu',
   'bind9-dnsutils': 'dig',
   'dnsmasq-base': 'dnsmasq',
   'kubernetes-server': 'kube-apiserver',
@@ -179,7 +183,8 @@ function downloadPackages(names: readonly string[]): string[] {
     execFileSync('apt-get', [...options, ...args], { stdio: 'pipe', timeout: DOWNLOAD_TIMEOUT_MS })
   }
   apt('update')
-  apt('install', '--download-only', '--no-install-recommends', ...names)
+  const drivers = names.includes('patroni') ? ['python3-consul'] : [] // or apt would choose the driver for etcd
+  apt('install', '--download-only', '--no-install-recommends', ...names, ...drivers)
   return listFolder(archives).filter((file) => file.endsWith('.deb'))
 }
 

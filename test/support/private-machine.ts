@@ -1,4 +1,4 @@
-import { expect, type TestContext } from 'vitest'
+import type { TestContext } from 'vitest'
 import { networkNamespacePrefix } from './network-namespace.ts'
 import { type ProgramOptions, type ProgramResult, runProgram } from './run-program.ts'
 import { forbiddenSkip } from './skips.ts'
@@ -17,7 +17,8 @@ export interface PrivateMachine {
 export function requirePrivateMachine(context: TestContext): void {
   if (networkNamespacePrefix().length > 0) return
   const reason = 'cannot create network namespaces (requires Linux, root and iproute2)'
-  expect(forbiddenSkip(reason)).toBeUndefined()
+  const failure = forbiddenSkip(reason)
+  if (failure !== undefined) throw new Error(failure)
   context.skip(reason)
 }
 
