@@ -24,7 +24,9 @@ function lifecycle(name: string): DiffRequest[] {
 export const requests: readonly DiffRequest[] = [
   ...['a b/c:d%e', 'É😀', '__proto__', '*'].flatMap(lifecycle),
   put('catalog/register', { ID: NODE_ID, Node: 'Db', Address: '10.0.0.1' }),
-  ...['catalog/node/dB', 'health/node/N1', `catalog/node/${NODE_ID.toLowerCase()}`].map((at) => ({ path: `/v1/${at}` })),
+  ...['catalog/node/dB', 'health/node/N1', `catalog/node/${NODE_ID.toLowerCase()}`].map((at) => ({
+    path: `/v1/${at}`,
+  })),
   put('catalog/register', {
     ...{ Node: 'n'.repeat(255), Address: '10.0.0.1' },
     ...{ Service: { Service: 's'.repeat(255) }, Check: { Name: 'c'.repeat(500) } },

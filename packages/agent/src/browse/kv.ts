@@ -51,7 +51,8 @@ export class KvBrowser {
   async get(key: string): Promise<KvValueResponse> {
     const { strong } = this.#kv
     const [[entry] = []] = strong === undefined ? [] : await read(strong.store, { type: 'get', key: FOLDERS.kv + key })
-    const stored = strong === undefined ? readRecord(await this.#stores.peek(KV_STORE), key) : entry && decodeValue(entry.value)
+    const stored =
+      strong === undefined ? readRecord(await this.#stores.peek(KV_STORE), key) : entry && decodeValue(entry.value)
     const { value, flags = 0n, session = '' } = stored ?? {}
     return {
       schema: SCHEMA,

@@ -46,7 +46,7 @@ describe.each([
     const dataDir = await mkdtemp(join(tmpdir(), 'hearsay-kv-'))
     onTestFinished(() => rm(dataDir, { recursive: true, force: true }))
     const folder = `${'é😀'.repeat(70)}/`
-    const keys = [...'abcdef'].map((name, at) => folder + name.repeat([579, 1, 3579][at % 3] ?? 0))
+    const keys = ['a', 'b', 'c', 'd', 'e', 'f'].map((name, at) => folder + name.repeat([579, 1, 3579][at % 3] ?? 0))
     const first = await KvAgent.start('a', { ...options, dataDir })
     for (const key of ['a', ...keys, '😀']) expect(await first.text(`PUT kv/${key}`, key)).toBe('true')
     await first.agent.close()

@@ -211,6 +211,7 @@ function toRecords(name: string, { node, services, checks }: ExternalParts): Map
   if (node === undefined) return records
   for (const [id, service] of services) records.set(keyOf(`${prefixOf(name)}service/`, id), service)
   for (const [id, check] of checks)
-    if (check.serviceId === '' || services.has(check.serviceId)) records.set(keyOf(`${prefixOf(name)}check/`, id), check)
+    if (check.serviceId === '' || services.has(check.serviceId))
+      records.set(keyOf(`${prefixOf(name)}check/`, id), check)
   return records.set(`${prefixOf(name)}node`, node)
 }
