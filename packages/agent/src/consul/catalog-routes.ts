@@ -110,7 +110,9 @@ function oneNode(request: ConsulRequest): Dependency {
 
 function instancesOf(selection: CatalogSelection, { rest, query }: ConsulRequest, passing = false): ServiceInstance[] {
   const tags = query.getAll('tag')
-  return selection.instances(selectInstances(selection.view.instances(rest), { tags, passing }, () => undefined))
+  const visible = selection.instances(selection.view.instances(rest))
+  const selected = new Set(selectInstances(visible, { tags, passing }, () => undefined))
+  return visible.filter((instance) => selected.has(instance))
 }
 
 async function listServices(selection: CatalogSelection, request: ConsulRequest): Promise<object> {

@@ -11,7 +11,7 @@ export function nodeNameOf(view: CatalogView, text: string): string {
 /** The part of the catalog that a request may see and has asked for with `?node-meta`, in the order of `?near`. */
 export class CatalogSelection {
   readonly view: CatalogView
-  /** Whether the request's token has hidden anything. */
+  /** Whether the request's token has hidden anything. Rules apply first, so that it cannot confirm a guess. */
   isFilteredByAcl = false
   readonly #request: ConsulRequest
   readonly #nodeMeta: readonly (readonly [string, string])[]
@@ -49,7 +49,7 @@ export class CatalogSelection {
   }
 
   #hasNode({ name, meta }: CatalogNode): boolean {
-    return this.#nodeMeta.every(([key, value]) => meta[key] === value) && this.mayRead('node', name)
+    return this.mayRead('node', name) && this.#nodeMeta.every(([key, value]) => meta[key] === value)
   }
 
   #sort<T>(items: T[], nodeOf: (item: T) => string): T[] {

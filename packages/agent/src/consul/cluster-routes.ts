@@ -134,6 +134,8 @@ async function keyring(request: ConsulRequest, { keys }: HearsayNode, datacenter
   const action = KEY_ACTIONS[request.method as keyof typeof KEY_ACTIONS] as 'install' | 'use' | 'remove' | undefined
   const reveal = request.query.has('raw')
   request.permissions.require('operator', '', action !== undefined || reveal ? 'write' : 'read')
+  if (reveal && request.permissions.tokenName === undefined)
+    throw new ConsulError(403, 'Permission denied: reading the cluster key needs a token, even from loopback')
   const pending = action === undefined ? keys.list({ reveal }) : keys[action](jsonBody(request).string('Key') ?? '')
   const report: KeyReport = await pending.catch((error: unknown) => {
     throw new ConsulError(500, errorMessage(error))

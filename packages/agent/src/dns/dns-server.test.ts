@@ -1,7 +1,7 @@
-import { createSocket } from 'node:dgram'
+import { createSocket, Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import { decode, encode, streamEncode } from 'dns-packet'
+import { decode, encode, type OptAnswer, streamEncode } from 'dns-packet'
 import { CatalogTable, socketShare } from 'hearsay/internal'
 import { randomInt, Rng } from 'hearsay/internal/base'
 import type { HealthCheck, HealthStatus, NodeDescription, Service } from 'hearsay/plugins'
@@ -294,6 +294,59 @@ describe('sizes', () => {
     expect(await ask('a.node.consul')).toMatchObject({ rcode: 'NOERROR', flag_tc: true, answers: [] })
     expect((await ask('a.node.consul', 'A', { tcp: true })).answers).toHaveLength(1)
     expect(server.stats).toMatchObject({ rateLimited: 1, truncated: 0 })
+  })
+})
+
+describe('reflection attacks', () => {
+  /** Returns a function that passes a datagram with a forged source to a server, and returns the size of the response. */
+  async function startVictim(remote?: RemoteLookup) {
+    const bind = vi.spyOn(UdpSocket.prototype, 'bind')
+    const started = await start({}, remote)
+    const udp = bind.mock.contexts[0] as UdpSocket
+    let bytes = 0
+    vi.spyOn(udp, 'send').mockImplementation((response) => void (bytes = (response as Buffer).length))
+    vi.useFakeTimers({ toFake: ['performance'] })
+    const reflect = (packet: Buffer, address: string, port = 4000): number => {
+      bytes = 0
+      udp.emit('message', packet, { address, port })
+      return bytes
+    }
+    return { ...started, reflect }
+  }
+  const edns = { type: 'OPT', name: '.', udpPayloadSize: 65_535 } as OptAnswer
+  const packet = (name: string, type: 'A' | 'SRV'): Buffer =>
+    encode({ questions: [{ name, type }], additionals: [edns] })
+
+  it.each(['10.7', '8.8'])(
+    'sends at most 1 MiB a second of large answers to forged sources all over %s.0.0/16',
+    async (prefix) => {
+      const { catalog, reflect } = await startVictim()
+      catalog.view.set(node('big', '10.0.0.9'), instances(200))
+      const large = packet('many.service.consul', 'SRV')
+      const sizes = Array.from({ length: 5000 }, (_, i) => reflect(large, `${prefix}.${i & 255}.1`))
+      expect(sizes.reduce((sum, size) => sum + size - large.length, 0)).toBeLessThan(2 ** 20)
+      expect(sizes.at(-1)).toBe(large.length)
+      const small = packet('failed.node.consul', 'A')
+      expect(reflect(small, '10.8.0.1')).toBeGreaterThan(small.length)
+      expect(reflect(large, '127.0.0.1')).toBeGreaterThan(8000)
+      vi.advanceTimersByTime(1000)
+      expect(reflect(large, '10.8.0.1')).toBeGreaterThan(8000)
+    },
+  )
+
+  it('ends a loop with a service that answers everything with an error of its own', async () => {
+    const { reflect } = await startVictim()
+    const tftpError = Buffer.from('\0\x05\0\x04Illegal TFTP operation\0')
+    expect([1, 2].map(() => reflect(tftpError, '10.0.0.9', 69))).toEqual([12, 0])
+    expect(reflect(packet('a.node.consul', 'A'), '10.0.0.9', 69)).toBeGreaterThan(0)
+  })
+
+  it('leaves room for the lookups of other clients in other datacenters', async () => {
+    const remote = vi.fn<RemoteLookup>(() => deferred().promise)
+    const { ask, reflect } = await startVictim(remote)
+    for (let i = 0; i < 2000; i++) reflect(packet('web.service.dc2.consul', 'A'), `10.7.${i & 255}.1`)
+    remote.mockResolvedValue({})
+    expect((await ask('web.service.dc2.consul', 'A', { tcp: true })).rcode).toBe('NXDOMAIN')
   })
 })
 

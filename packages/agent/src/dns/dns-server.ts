@@ -115,11 +115,11 @@ export class DnsServer {
     this.#address = formatHostPort(bound.address, bound.port)
   }
 
-  #onDatagram(udp: UdpSocket, packet: Buffer, { address, port }: RemoteInfo): void {
-    const response = this.#respond(packet, address)
+  #onDatagram(udp: UdpSocket, packet: Buffer, source: RemoteInfo): void {
+    const response = this.#respond(packet, source)
     const send = (bytes: Buffer): void => {
       try {
-        udp.send(bytes, port, address)
+        udp.send(bytes, source.port, source.address)
       } catch {
         this.stats.dropped.send_failed++ // the source port is 0, or the server has closed
       }
@@ -132,24 +132,33 @@ export class DnsServer {
     const connection = new ClientConnection(socket, this.#onEvicted)
     this.#connections.add(socket)
     socket.once('close', () => this.#connections.delete(socket))
-    void serveConnection(socket, connection, (message) => this.#respond(message, undefined))
+    void serveConnection(socket, connection, (message) => this.#respond(message, connection.client))
   }
 
-  #respond(packet: Buffer, udpSource: string | undefined): Buffer | Promise<Buffer> | undefined {
+  /** @param client - The source of a datagram, or the name of a TCP client. */
+  #respond(packet: Buffer, client: RemoteInfo | string): Buffer | Promise<Buffer> | undefined {
     const query = decodeQuery(packet)
-    if (query === undefined) return void this.stats.dropped.not_a_query++
-    const udpBytes = udpSource === undefined ? undefined : this.#limits.admit(udpSource)
+    const udp = typeof client === 'string' ? undefined : client
+    const isMalformed = query?.error === 'FORMERR' || query?.error === 'NOTIMP'
+    if (query === undefined || (udp && isMalformed && !this.#limits.admitMalformed(udp.address, udp.port)))
+      return void this.stats.dropped.not_a_query++
+    const udpBytes = udp && this.#limits.admit(udp.address)
     if (udpBytes === 0) this.stats.rateLimited++
     if (query.error !== undefined) return this.#encode(query, { status: query.error }, udpBytes)
-    if (udpBytes === 0 || (udpBytes !== undefined && query.type === TYPE.ANY))
-      return this.#encode(query, RETRY_OVER_TCP, 0)
+    if (udpBytes === 0 || (udp && query.type === TYPE.ANY)) return this.#encode(query, RETRY_OVER_TCP, 0)
+    const encode = (answer: Answer): Buffer => {
+      const response = this.#encode(query, answer, udpBytes)
+      if (!udp || this.#limits.admitResponse(udp.address, packet.length, response.length)) return response
+      this.stats.rateLimited++
+      return encodeResponse(query, RETRY_OVER_TCP, { maxBytes: 0, ednsBytes: PUBLIC_UDP_BYTES, isUdp: true }).packet
+    }
     try {
-      const answer = this.resolver.resolve(query.name, query.type)
-      if (answer instanceof Promise) return answer.then((resolved) => this.#encode(query, resolved, udpBytes))
-      return this.#encode(query, answer, udpBytes)
+      // The source of a datagram proves nothing, so all of them count as one client.
+      const answer = this.resolver.resolve(query.name, query.type, typeof client === 'string' ? client : 'udp')
+      return answer instanceof Promise ? answer.then(encode) : encode(answer)
     } catch (error) {
       this.#logger?.error({ name: query.name, reason: errorMessage(error) }, 'could not answer a DNS query')
-      return this.#encode(query, { status: 'SERVFAIL' }, udpBytes)
+      return encode({ status: 'SERVFAIL' })
     }
   }
 

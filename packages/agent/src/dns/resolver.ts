@@ -40,14 +40,18 @@ export class Resolver {
   readonly #nodeIndexes = new WeakMap<readonly CatalogNode[], Map<string, CatalogNode | undefined>>()
   readonly #rng = new Rng(Math.random() * Number.MAX_SAFE_INTEGER)
   #remoteLookups = 0
+  readonly #lookupsByClient = new Map<string | undefined, number>()
 
   constructor(sources: ResolverSources, settings: DnsSettings) {
     this.#sources = sources
     this.#settings = settings
   }
 
-  /** @param name - In lowercase, without the final dot. */
-  resolve(name: string, type: number): Resolution | Promise<Resolution> {
+  /**
+   * @param name - In lowercase, without the final dot.
+   * @param client - One client may use half of the lookups in other datacenters.
+   */
+  resolve(name: string, type: number, client?: string): Resolution | Promise<Resolution> {
     if (type === TYPE.AXFR || type === TYPE.IXFR)
       return { status: 'NOTIMP', reason: 'zone transfers are not supported' }
     const { domain, nodeTtlSeconds } = this.#settings
@@ -56,7 +60,7 @@ export class Resolver {
     switch (parsed.kind) {
       case 'service':
       case 'node':
-        return this.#resolveInCatalog(parsed, type)
+        return this.#resolveInCatalog(parsed, type, client)
       case 'address': {
         const record = addressRecord(undefined, nodeTtlSeconds, parsed.ip)
         return this.#positive(type === TYPE.ANY || type === TYPE[record.type] ? [record] : [])
@@ -78,17 +82,20 @@ export class Resolver {
     }
   }
 
-  #resolveInCatalog(name: CatalogName, type: number): Resolution | Promise<Resolution> {
+  #resolveInCatalog(name: CatalogName, type: number, client?: string): Resolution | Promise<Resolution> {
     const { catalog } = this.#sources
     const { datacenter } = name
     if (datacenter !== undefined && datacenter !== catalog.view.datacenter)
       return (
-        this.#resolveRemotely(name, type) ?? { status: 'SERVFAIL', reason: `no path to datacenter "${datacenter}"` }
+        this.#resolveRemotely(name, type, client) ?? {
+          status: 'SERVFAIL',
+          reason: `no path to datacenter "${datacenter}"`,
+        }
       )
     if (!catalog.isReady) return NOT_READY
     const local = this.#resolveLocally(name, type, MAX_ALIASES)
     const failsOver = local.status === 'NXDOMAIN' && name.kind === 'service' && datacenter === undefined
-    const failover = failsOver ? this.#resolveRemotely(name, type) : undefined
+    const failover = failsOver ? this.#resolveRemotely(name, type, client) : undefined
     const omitted = (remote: Resolution): Selection['omitted'] =>
       new Map([...(local.omitted ?? []), ...(remote.omitted ?? [])])
     return failover?.then((remote) => ({ ...remote, omitted: omitted(remote) })) ?? local
@@ -112,10 +119,11 @@ export class Resolver {
     }
   }
 
-  #resolveRemotely(name: CatalogName, type: number): Promise<Resolution> | undefined {
+  #resolveRemotely(name: CatalogName, type: number, client?: string): Promise<Resolution> | undefined {
     const { remote } = this.#sources
     if (remote === undefined) return undefined
-    if (this.#remoteLookups >= MAX_REMOTE_LOOKUPS)
+    const own = (): number => this.#lookupsByClient.get(client) ?? 0
+    if (this.#remoteLookups >= MAX_REMOTE_LOOKUPS || (client !== undefined && own() >= MAX_REMOTE_LOOKUPS / 2))
       return Promise.resolve({ status: 'SERVFAIL', reason: 'too many queries are waiting for other datacenters' })
     const subject =
       name.kind === 'node'
@@ -126,6 +134,7 @@ export class Resolver {
     const lookup = remote({ ...subject, datacenter: name.datacenter, passing }, deadline.signal)
     if (lookup === undefined) return undefined
     this.#remoteLookups++
+    this.#lookupsByClient.set(client, own() + 1)
     const timer = setTimeout(() => deadline.abort(), REMOTE_TIMEOUT_MS).unref()
     return new Promise<RemoteResult>((resolve, reject) => {
       deadline.signal.addEventListener('abort', () => reject(new Error(`no response in ${REMOTE_TIMEOUT_MS} ms`)))
@@ -139,6 +148,8 @@ export class Resolver {
       .catch((error: unknown): Answer => ({ status: 'SERVFAIL', reason: `remote lookup: ${errorMessage(error)}` }))
       .finally(() => {
         this.#remoteLookups--
+        if (own() === 1) this.#lookupsByClient.delete(client)
+        else this.#lookupsByClient.set(client, own() - 1)
         clearTimeout(timer)
       })
   }

@@ -1,16 +1,20 @@
-import { isLoopback, parseIp, toHex } from 'hearsay/internal/base'
+import { BoundedMap, isLoopback, parseIp, toHex } from 'hearsay/internal/base'
 
 /** The largest UDP response, except to loopback and private addresses. It is not fragmented on the internet. */
 export const PUBLIC_UDP_BYTES = 1232
 const PRIVATE_UDP_BYTES = 8192
 /** The networks that are counted in one second. Others are treated as if they had exceeded the rate. */
 const MAX_NETWORKS = 10_000
+/** A response of up to this many times its query is not worth an attack (RFC 9000, section 8). */
+const HARMLESS_FACTOR = 3
 
 /** Limits the size and rate of UDP responses, because the source address of a query can be forged to flood its owner. */
 export class UdpLimits {
   readonly #rateLimit: number
   readonly #counts = new Map<string, number>()
+  readonly #malformed = new BoundedMap<string, number>(1024)
   #second = 0
+  #amplifiedBytes = 0
 
   constructor(rateLimit: number) {
     this.#rateLimit = rateLimit
@@ -23,13 +27,35 @@ export class UdpLimits {
     if (ip === undefined) return 0
     if (isLoopback(ip)) return PRIVATE_UDP_BYTES
     const second = Math.floor(performance.now() / 1000)
-    if (second !== this.#second) this.#counts.clear()
+    if (second !== this.#second) {
+      this.#counts.clear()
+      this.#amplifiedBytes = 0
+    }
     this.#second = second
     const network = toHex(ip.subarray(0, ip.length === 4 ? 3 : 7))
     const count = this.#counts.get(network) ?? 0
     if (count >= this.#rateLimit || (count === 0 && this.#counts.size >= MAX_NETWORKS)) return 0
     this.#counts.set(network, count + 1)
     return isPrivate(ip) ? PRIVATE_UDP_BYTES : PUBLIC_UDP_BYTES
+  }
+
+  /**
+   * Counts the response to an admitted query, and returns whether to send it. Forged sources can be spread over any
+   * number of networks, so all share one budget for large responses: 1 KiB for each query of the rate limit.
+   */
+  admitResponse(source: string, queryBytes: number, responseBytes: number): boolean {
+    if (responseBytes <= HARMLESS_FACTOR * queryBytes || /^(?:::1$|(?:::ffff:)?127\.)/.test(source)) return true
+    if (this.#amplifiedBytes + responseBytes > this.#rateLimit * 1024) return false
+    this.#amplifiedBytes += responseBytes
+    return true
+  }
+
+  /** Returns whether to answer a malformed packet. A service that answers errors with errors would loop with this one. */
+  admitMalformed(source: string, port: number): boolean {
+    const [key, now] = [`${source} ${port}`, performance.now()]
+    if (now < (this.#malformed.get(key) ?? 0)) return false
+    this.#malformed.set(key, now + 1000)
+    return true
   }
 }
 

@@ -3,7 +3,7 @@ import type { CatalogView, Federation } from 'hearsay/plugins'
 import type { AgentAccess } from '../access/agent-access.ts'
 import type { ConsulApi } from '../consul/consul-api.ts'
 import { isConsistentRead } from '../consul/query.ts'
-import type { ConsulRequest, ConsulResponse } from '../consul/route.ts'
+import { ConsulError, type ConsulRequest, type ConsulResponse } from '../consul/route.ts'
 import { routeOf } from '../consul/router.ts'
 import type { AgentNode } from '../options.ts'
 import { forward, serveForwarded, toConsulError } from './forwarding.ts'
@@ -14,6 +14,9 @@ const SERVICE_PATHS: ReadonlySet<string> = new Set([
   '/v1/health/checks/',
   '/v1/catalog/service/',
 ])
+
+/** A quarter of the requests that may wait for one datacenter. */
+const MAX_ANONYMOUS_FORWARDS = 512
 
 /** Adds `?dc=`, the list of datacenters and the WAN pool to the Consul-compatible API. */
 export function attachFederation(
@@ -31,15 +34,32 @@ export function attachFederation(
     const datacenters = await federation.datacenters().catch((error: unknown) => Promise.reject(toConsulError(error)))
     return datacenters.map(({ name }) => name)
   }
+  let anonymousForwards = 0
+  const send = async (datacenter: string, request: ConsulRequest): Promise<ConsulResponse> => {
+    if (request.permissions.tokenName !== undefined) return forward(federation, datacenter, request, access.token)
+    if (anonymousForwards >= MAX_ANONYMOUS_FORWARDS)
+      throw new ConsulError(
+        429,
+        `${MAX_ANONYMOUS_FORWARDS} requests without a token are waiting for other datacenters: send a token`,
+      )
+    anonymousForwards++
+    return forward(federation, datacenter, request, access.token).finally(() => anonymousForwards--)
+  }
   consul.router.forward = async (datacenter, request) => {
     const match = consul.router.match(request.url)
     const route = match && routeOf(match, request.method)
-    const send = (sent: ConsulRequest): Promise<ConsulResponse> => forward(federation, datacenter, sent, access.token)
-    if (route === undefined || !SERVICE_PATHS.has(route.path) || isConsistentRead(request)) return send(request)
-    return readService(federation, datacenter, request, send, (view) => {
-      views.set(request, view)
-      return route.handle(request)
-    })
+    if (route === undefined || !SERVICE_PATHS.has(route.path) || isConsistentRead(request))
+      return send(datacenter, request)
+    return readService(
+      federation,
+      datacenter,
+      request,
+      (sent) => send(datacenter, sent),
+      (view) => {
+        views.set(request, view)
+        return route.handle(request)
+      },
+    )
   }
   if (wan !== undefined) serveForwarded(federation, node.catalog.view.datacenter, consul, access)
 }

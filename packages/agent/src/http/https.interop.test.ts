@@ -121,7 +121,10 @@ describe('the HTTPS port', () => {
     const files = await (await createAuthority(context)).issue('server')
     const { agent, port } = await start(files)
     let seen = ''
-    const forwarder = createTcpServer((socket) => void socket.pipe(connectTcp(port, '127.0.0.1')).pipe(socket))
+    const forwarder = createTcpServer((socket) => {
+      socket.on('error', () => {}) // the agent's TLS goodbye can arrive after the client has gone
+      socket.pipe(connectTcp(port, '127.0.0.1')).pipe(socket)
+    })
     const attacker = createServer({ cert: readFileSync(files.cert), key: readFileSync(files.key) }, (socket) => {
       socket.on('data', (bytes: Buffer) => (seen += bytes.toString())).on('error', () => {})
       socket.pipe(connect({ host: '127.0.0.1', port, rejectUnauthorized: false })).pipe(socket)

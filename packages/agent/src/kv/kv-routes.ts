@@ -1,4 +1,4 @@
-import { aclFilterHeader, hasRuleFor } from '../consul/acl.ts'
+import { aclFilterHeader } from '../consul/acl.ts'
 import { isConsistentRead, requireRest, uint64Param } from '../consul/query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
 import { blockingRead } from './blocking-read.ts'
@@ -24,8 +24,9 @@ function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> 
   const { query, permissions, rest } = request
   const isTree = query.has('keys') || query.has('recurse')
   const range = isTree ? { prefix: rest } : { key: requireRest(request, 'key name') }
-  // A token that can read no key at all gets an error instead of a list that looks empty.
-  if (!isTree || !hasRuleFor(permissions, 'kv')) permissions.require('kv', rest, 'read')
+  // A prefix below which the token can read nothing gets an error: an empty list would tell whether keys exist there.
+  if (!isTree || !permissions.rules.some((rule) => rule.startsWith(`kv:${rest}`)))
+    permissions.require('kv', rest, 'read')
   if (isConsistentRead(request)) requireStrong(target, 'Consistent reads')
   const read = query.has('keys') ? target.strong?.kv.readKeys : undefined
   return blockingRead(target.blocking, request, [target.strong?.kv ?? target.gossip, range, read], (entries) => {

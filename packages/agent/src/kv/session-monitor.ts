@@ -9,10 +9,17 @@ const PRESENCE_INTERVAL_MS = 1500
 const RETRY_MS = 1000
 
 /** Returns why a session's node and checks do not allow it to exist, or undefined if they do. */
-export function bindingProblem(view: CatalogView, session: Omit<SessionSettings, 'graceMs'>): string | undefined {
+export function bindingProblem(
+  view: CatalogView,
+  session: Omit<SessionSettings, 'graceMs'>,
+  mayRead = (_resource: 'node' | 'service', _name: string): boolean => true,
+): string | undefined {
   const node = view.node(session.node)
   if (node === undefined) return 'Missing node registration'
-  const checks = [...node.checks, ...view.instancesOn(node.name).flatMap((instance) => instance.checks)]
+  const checks = [
+    ...node.checks.filter(({ id }) => id === 'serfHealth' || mayRead('node', node.name)),
+    ...view.instancesOn(node.name).flatMap(({ name, checks }) => (mayRead('service', name) ? checks : [])),
+  ]
   for (const id of [...session.checks, ...session.nodeChecks, ...session.serviceChecks]) {
     const check = checks.find((candidate) => candidate.id === id)
     if (check === undefined) return `Missing check '${id}' registration`

@@ -51,7 +51,7 @@ async function create(target: KvTarget, request: ConsulRequest): Promise<ConsulR
   const view = await target.catalog()
   const settings = { ...given, node: nodeNameOf(view, given.node) }
   request.permissions.require('session', settings.node, 'write')
-  const problem = bindingProblem(view, settings)
+  const problem = bindingProblem(view, settings, (resource, name) => request.permissions.allows(resource, name, 'read'))
   if (problem !== undefined) throw new ConsulError(500, problem)
   await monitor.announce()
   return { json: { ID: await sessions.create({ ...settings, graceMs: monitor.graceMs }, ttlMs) } }

@@ -139,7 +139,7 @@ export class ServiceRoutes {
     const { service, checks } = toService(definition)
     request.permissions.require('service', service.name, 'write')
     if (this.#services.get(service.id) !== undefined) this.#requireWrite(request, service.id)
-    for (const { id } of checks) this.#requireCheckWrite(request, id)
+    for (const { id } of checks) this.#requireCheckId(request, id, service.id)
     const authorized = { ...definition, checks: definition.checks?.map((each) => this.#authorizeAlias(request, each)) }
     return this.#services.register(authorized, { keepChecks: !booleanParam(request, 'replace-existing-checks') })
   }
@@ -168,7 +168,7 @@ export class ServiceRoutes {
     if (!definition.name) throw new ConsulError(400, 'Missing check name')
     const { id, serviceId } = toCheck(definition)
     this.#requireWrite(request, serviceId)
-    this.#requireCheckWrite(request, id)
+    this.#requireCheckId(request, id, serviceId)
     return this.#services.registerCheck(this.#authorizeAlias(request, definition))
   }
 
@@ -210,6 +210,13 @@ export class ServiceRoutes {
   #requireCheckWrite(request: ConsulRequest, id: string): void {
     const check = this.#services.check(id)
     if (check !== undefined) this.#requireWrite(request, check.serviceId)
+  }
+
+  /** `service:ID` and `service:ID:N` are the default ids of a service's checks, so others must not take them first. */
+  #requireCheckId(request: ConsulRequest, id: string, serviceId: string): void {
+    this.#requireCheckWrite(request, id)
+    const owner = /^service:(.+?)(?::\d+)?$/s.exec(id)?.[1] ?? serviceId
+    if (owner !== serviceId && id !== `service:${serviceId}`) this.#requireWrite(request, owner)
   }
 
   #healthJson(

@@ -76,8 +76,10 @@ function requireService(parts: ExternalParts, id: string | undefined, permission
   if (service !== undefined) permissions.require('service', service.name, 'write')
 }
 
-function deregister(parts: ExternalParts, _name: string, body: JsonFields): void {
+function deregister(parts: ExternalParts, _name: string, body: JsonFields, permissions: Permissions): void {
   const [serviceId, checkId] = [body.string('ServiceID'), body.string('CheckID')]
+  const affected = serviceId ? [serviceId] : checkId ? [parts.checks.get(checkId)?.serviceId] : parts.services.keys()
+  for (const id of affected) requireService(parts, id, permissions)
   if (serviceId) parts.services.delete(serviceId)
   else if (checkId) parts.checks.delete(checkId)
   else parts.node = undefined

@@ -78,7 +78,7 @@ export class Registry {
     this.#host = {
       nodeName,
       catalog,
-      scheduler: new ProbeScheduler(),
+      scheduler: new ProbeScheduler(({ serviceId }) => this.service(serviceId)?.name ?? ''),
       updateIntervalMs: options.checkUpdateIntervalMs ?? 300_000,
       mayRunScript: ({ isConfigured }) => options.scriptChecks === 'all' || isConfigured,
       publish: (check, previous) => this.#onResult(check, previous),

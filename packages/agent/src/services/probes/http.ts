@@ -7,6 +7,8 @@ const MAX_REDIRECTS = 10
 const REDIRECTS = [301, 302, 303, 307, 308]
 /** Firewalls and log filters recognize checks by this user agent. */
 const DEFAULT_HEADERS = { 'user-agent': 'Consul Health Check', accept: 'text/plain, text/*, */*' }
+/** With these, a check could put a second request into its body, or make a proxy remove the marker. */
+const FRAMING_HEADER = /^(?:connection|content-length|expect|transfer-encoding|upgrade)$/i
 
 /** One request in a chain of redirects. */
 interface Hop {
@@ -18,15 +20,26 @@ interface Hop {
 /** Requests a URL. The status code decides the result, and only the beginning of the body is read. */
 export async function probeHttp(check: Check, signal: AbortSignal): Promise<CheckResult> {
   const { http = '', method = 'GET', body } = check
-  const what = `HTTP ${method} ${http.replace(/^(\w+:\/\/[^:/]*):[^/]*@/, '$1:***@')}`
+  const what = `HTTP ${method} ${redactUrl(http)}`
   try {
-    const response = await follow(check, { url: new URL(http), method, body }, signal)
+    const url = new URL(http)
+    const response = await follow(check, { url, method, body }, signal)
     const { statusCode: code = 0, statusMessage } = response
     const status = code >= 200 && code < 300 ? 'passing' : code === 429 ? 'warning' : 'critical'
-    return { status, output: `${what}: ${code} ${statusMessage} Output: ${await readBeginning(response)}` }
+    const text = await readBeginning(response)
+    const output = url.search === '' ? text : text.replaceAll(url.search, '?***') // error pages repeat the URL
+    return { status, output: `${what}: ${code} ${statusMessage} Output: ${output}` }
   } catch (error) {
     return failure(what, error, signal)
   }
+}
+
+/** Hides credentials and the query, because everybody who may discover a service can read its checks' output. */
+function redactUrl(url: string): string {
+  return url
+    .replace(/#.*/s, '')
+    .replace(/\?.*/s, '?***')
+    .replace(/^(\w+:\/+)[^/]*@/, '$1***@')
 }
 
 async function follow(check: Check, first: Hop, signal: AbortSignal): Promise<IncomingMessage> {
@@ -44,14 +57,14 @@ async function follow(check: Check, first: Hop, signal: AbortSignal): Promise<In
 /** The check's headers may hold credentials, so they are not sent to another origin. */
 function send(check: Check, hop: Hop, isSameOrigin: boolean, signal: AbortSignal): Promise<IncomingMessage> {
   const { url, method, body } = hop
-  const own = Object.entries((isSameOrigin && check.headers) || {})
+  const own = Object.entries((isSameOrigin && check.headers) || {}).filter(([name]) => !FRAMING_HEADER.test(name))
   const headers = { ...DEFAULT_HEADERS, ...Object.fromEntries(own.map(([name, values]) => [name, values.join(', ')])) }
   const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }
   const options = { ...socketOptions(check, url.hostname.replaceAll(/[[\]]/g, '')), method, signal, agent: false }
   return new Promise((resolve, reject) => {
     const outgoing = (url.protocol === 'https:' ? requestTls : request)(
       url,
-      { ...options, headers: { ...headers, ...length, [CHECK_HEADER]: '1' } },
+      { ...options, headers: { [CHECK_HEADER]: '1', ...headers, ...length } },
       resolve,
     )
     let interim = 0

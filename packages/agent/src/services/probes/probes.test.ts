@@ -53,7 +53,7 @@ describe.concurrent('an HTTP check', () => {
     ])
     expect(results[0]).toBe(`passing: HTTP POST ${http}/200: 200 OK Output: POST web hello`)
     expect(results[1]).toMatch(/^warning/)
-    expect(results[2]).toMatch(/^critical: HTTP GET http:\/\/user:\*\*\*@.*500/)
+    expect(results[2]).toMatch(/^critical: HTTP GET http:\/\/\*\*\*@.*500/)
   })
 
   it('follows ten redirects, and keeps its headers from other origins', async () => {

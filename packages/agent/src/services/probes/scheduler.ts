@@ -1,3 +1,4 @@
+import { SocketBudget, socketShare } from 'hearsay/internal'
 import { formatGoDuration } from '../../consul/go-duration.ts'
 import { TurnQueue } from '../../turn-queue.ts'
 import { setDeadline } from '../deadline.ts'
@@ -6,6 +7,7 @@ import { type CheckResult, failure, type Probe } from './probe.ts'
 
 const MIN_INTERVAL_MS = 100
 const STARTS_PER_TURN = 8
+const LIMITS = { name: 'running checks', maxSockets: 10_000, maxSocketsPerHost: 10_000, maxBytes: 0 }
 
 /** Each probe's modules are loaded on first use. */
 const PROBES: Partial<Record<Check['type'], () => Promise<Probe>>> = {
@@ -23,6 +25,13 @@ export class ProbeScheduler {
   readonly #due = new TurnQueue(STARTS_PER_TURN)
   readonly #running = new Set<Promise<unknown>>()
   readonly #loaded = new Map<string, Promise<Probe>>()
+  readonly #budget = new SocketBudget(LIMITS, () => 0, socketShare('checks'))
+  readonly #ownerOf: (check: Check) => string
+
+  /** @param ownerOf - Names a check's service. When files run short, the service with the most runs loses its oldest. */
+  constructor(ownerOf: (check: Check) => string = () => '') {
+    this.#ownerOf = ownerOf
+  }
 
   /** Starts a check at a random time within `staggerMs`. @returns A function that stops it. */
   start(check: Check, staggerMs: number, onResult: (result: CheckResult) => void): () => void {
@@ -58,6 +67,9 @@ export class ProbeScheduler {
   async #run(check: Check, controller: AbortController): Promise<CheckResult> {
     const timeoutMs = check.timeoutMs || (check.type === 'script' ? 30_000 : 10_000)
     const cancel = setDeadline(timeoutMs, () => controller.abort(`timed out after ${formatGoDuration(timeoutMs)}`))
+    const slot = this.#budget.add(this.#ownerOf(check), (reason) =>
+      controller.abort(`stopped, because ${reason}: raise the agent's limit on open files`),
+    )
     try {
       const probe = this.#loaded.get(check.type) ?? (PROBES[check.type] as () => Promise<Probe>)()
       const run = await probe
@@ -66,6 +78,7 @@ export class ProbeScheduler {
     } catch (error) {
       return failure(`${check.type} check`, error, controller.signal)
     } finally {
+      this.#budget.release(slot)
       cancel()
     }
   }
