@@ -41,6 +41,7 @@ import type { OpenTelemetryMeter } from './metrics/open-telemetry.ts'
 import { type AgentNode, type AgentOptions, toNodeOptions, type Reconfigurable, type ReloadResult } from './options.ts'
 import { Readiness } from './readiness.ts'
 import { RecentWarnings } from './recent-warnings.ts'
+import { restartPolicy } from './strong/catalog-keys.ts'
 import { strongStorePlugins } from './strong/options.ts'
 import type { AgentServices } from './services/agent-services.ts'
 import { loadServices, type SavedServices, ServiceFeature } from './services/service-feature.ts'
@@ -106,7 +107,7 @@ export class Agent implements AsyncDisposable {
     this.#readiness = new Readiness(node)
     const dnsSources = { catalog: node.catalog, nodeName: node.name, remote: remoteLookup(node, options.federation) }
     this.#dns = new DnsServer(dnsSources, dnsSettings(options.dns), options.logger)
-    this.#metrics = new AgentMetrics(node, this.#dns.stats, options.metricsCompat)
+    this.#metrics = new AgentMetrics(node, this.#dns.stats, options.metricsCompat, options.logger)
     this.#metrics.httpsExpiresAt = () => this.#servers.tls?.files.current.expiresAt
     this.#servers = new AgentServers(options, {
       node,
@@ -295,15 +296,18 @@ export class Agent implements AsyncDisposable {
    * Hands the agent's data over to its peers, leaves the cluster gracefully, then stops the agent.
    *
    * @param options - With `restart: true`, the agent's services stay listed for `restartGraceMs`, instead of being removed,
-   *   and an agent with a snapshot rejoins its members at the next start.
+   *   and an agent with a snapshot rejoins its members at the next start. Add `keepServices: false` if the services stop
+   *   too, as in a reboot.
    * @returns The state that no peer confirmed within `leaveTimeoutMs`, as `node.leave()` does. It is also logged.
    * @example
    * process.once('SIGTERM', () => void agent.leave({ restart: true }))
    */
-  async leave(options: { readonly restart?: boolean | undefined } = {}): Promise<LeaveResult> {
-    checkOptionTypes(options, { restart: ['boolean'] })
+  async leave(
+    options: { readonly restart?: boolean | undefined; readonly keepServices?: boolean | undefined } = {},
+  ): Promise<LeaveResult> {
+    checkOptionTypes(options, { restart: ['boolean'], keepServices: ['boolean'] })
     if (options.restart === true && this.#leaving === undefined && this.#closing === undefined)
-      this.node.catalog.announceRestart()
+      this.node.catalog.announceRestart({ keepServices: options.keepServices })
     const result = await this.#leave()
     await this.close()
     return result
@@ -383,6 +387,7 @@ export class Agent implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
+    const { isAnnounced, graceMs } = restartPolicy(this.node.catalog)
     this.#kv.close()
     this.#strongCatalog?.close()
     await Promise.all([
@@ -391,7 +396,7 @@ export class Agent implements AsyncDisposable {
       this.node.close(),
       this.wan?.close(),
       this.#handlers.close(),
-      this.services.close(),
+      this.services.close(this.#leaving && (isAnnounced ? graceMs : 0)),
     ])
     this.#stopLog.abort()
     this.#resolveClosed()

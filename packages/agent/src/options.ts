@@ -4,6 +4,7 @@ import type { AgentStoreOptions } from './agent-stores.ts'
 import type { AclOptions } from './consul/acl.ts'
 import type { DnsOptions } from './dns/dns-options.ts'
 import type { AgentFederationOptions, WanOptions } from './federation/wan-node.ts'
+import { bootId } from './boot.ts'
 import type { HandlerOptions } from './handlers/handler-options.ts'
 import type { HttpsFiles } from './http/https.ts'
 import type { KubernetesOptions } from './kubernetes/options.ts'
@@ -157,7 +158,7 @@ export function toNodeOptions(
     ...nodeOptions
   } = options
   const discovery = [
-    catalog({ datacenter, restartGraceMs }),
+    catalog({ datacenter, restartGraceMs, bootId: bootId() }),
     federation({ wan, expireAfterMs: federationOptions?.expireAfterMs }),
   ]
   const plugins = [...discovery, ...more, ...kubernetesPlugins(kubernetes), ...ownPlugins] as unknown as AgentPlugins

@@ -24,7 +24,7 @@ export { SHARD_COUNT, shardOf } from './protocols/sharding/placement.ts'
 export { MAX_TOPIC_REPORTS, TOPICS_METHOD, type TopicReport } from './plugins/pubsub/topic-report.ts'
 
 // Copies of the catalog and their validation, for the agent's Consul-compatible interfaces
-export { loadLocalNodes, ownEntries, withReservedRoom } from './plugins/catalog/catalog.ts'
+export { loadLocalNodes, onReturn, ownEntries, withReservedRoom } from './plugins/catalog/catalog.ts'
 export { decodeRecord, encodeRecord } from './plugins/catalog/entries.ts'
 export { MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './protocols/state/catalog/protocol.ts'
 export { withSerfHealth } from './plugins/catalog/listing.ts'

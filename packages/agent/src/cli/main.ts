@@ -1,6 +1,13 @@
 #!/usr/bin/env node
-import { main } from './program.ts'
-import { exitOnClosedOutput } from './run-command-line.ts'
+import { guardSignals } from './termination-signals.ts'
 
+const args = process.argv.slice(2)
+guardSignals(args[0] === 'agent') // before the other modules load
+const [{ main }, { exitOnClosedOutput }] = await Promise.all([import('./program.ts'), import('./run-command-line.ts')])
 exitOnClosedOutput()
-await main(process.argv.slice(2))
+await main(args)
+if (args[0] === 'agent') {
+  // Neither a stalled reader nor a child process may keep an agent that has stopped from exiting.
+  setTimeout(() => process.exit(), 1000)
+  process.stderr.write('', () => process.stdout.write('', () => process.exit()))
+}

@@ -1,14 +1,21 @@
-import { spawn } from 'node:child_process'
+import { inheritedEnvironment, runProgram } from 'hearsay/internal'
 
 /**
  * Sends states such as "READY=1" to systemd, if `NOTIFY_SOCKET` is set.
  *
  * Node.js cannot write to that datagram socket, so this runs `systemd-notify`. The unit needs `NotifyAccess=all`.
- * @param onError - Called with the reason if `systemd-notify` cannot be started.
+ * @returns The reason, if it failed.
  */
-export function notifyServiceManager(states: readonly string[], onError: (reason: string) => void): void {
-  if ((process.env['NOTIFY_SOCKET'] ?? '') === '') return
-  const child = spawn('systemd-notify', [...states], { stdio: 'ignore' })
-  child.unref()
-  child.once('error', ({ message }) => onError(message))
+export async function notifyServiceManager(states: readonly string[]): Promise<string | undefined> {
+  const { NOTIFY_SOCKET = '' } = process.env
+  if (NOTIFY_SOCKET === '') return undefined
+  const env = { ...inheritedEnvironment(), NOTIFY_SOCKET }
+  const { failure, stderr } = await runProgram({ command: ['systemd-notify', ...states], env, timeoutMs: 30_000 })
+  return failure && (stderr || failure)
+}
+
+/** Returns whether systemd is powering off or rebooting the host. */
+export async function isHostStopping(): Promise<boolean> {
+  const { output } = await runProgram({ command: ['systemctl', 'is-system-running'], timeoutMs: 500 })
+  return Buffer.from(output).toString().trim() === 'stopping'
 }

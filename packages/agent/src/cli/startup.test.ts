@@ -27,14 +27,14 @@ function staticImports(...entries: readonly string[]): { files: string[]; packag
 
 describe('the startup of the CLI', () => {
   it('loads no command before one is selected', () => {
-    const { files, packages } = staticImports('main.ts')
+    const { files, packages } = staticImports('main.ts', 'program.ts')
     expect(COMMANDS).toContain('members')
     expect(files.filter((file) => file.startsWith(join(CLI, 'commands')))).toEqual([])
     expect(packages).toEqual(['commander'])
   })
 
   it.each(COMMANDS)('loads neither the library nor a heavy package for "%s"', (command) => {
-    const { files, packages } = staticImports('main.ts', `commands/${command}.ts`)
+    const { files, packages } = staticImports('main.ts', 'program.ts', `commands/${command}.ts`)
     expect(files.filter((file) => /[\\/]hearsay[\\/]src[\\/](?!base[\\/])/.test(file))).toEqual([])
     expect(packages.filter((name) => !LIGHT_PACKAGES.includes(name))).toEqual([])
   })

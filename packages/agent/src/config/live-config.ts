@@ -21,6 +21,7 @@ export class LiveConfig {
   readonly #sources: ConfigSources
   /** The settings in effect. */
   #running: SettingsMap
+  #reloading: Promise<unknown> = Promise.resolve()
 
   private constructor(sources: ConfigSources, running: SettingsMap) {
     this.#sources = sources
@@ -40,7 +41,13 @@ export class LiveConfig {
    * @throws {ConfigError} If the new configuration is invalid.
    * @throws {HearsayError} `ERR_CLOSED` if the node is closed.
    */
-  async reload(node: HearsayNode, logger: AdjustableLogger, target?: Reconfigurable): Promise<ReloadResult> {
+  reload(node: HearsayNode, logger: AdjustableLogger, target?: Reconfigurable): Promise<ReloadResult> {
+    const result = this.#reloading.then(() => this.#reload(node, logger, target))
+    this.#reloading = result.catch(() => {}) // in sequence, so that an older configuration never replaces a newer one
+    return result
+  }
+
+  async #reload(node: HearsayNode, logger: AdjustableLogger, target?: Reconfigurable): Promise<ReloadResult> {
     const { settings } = await loadConfig(this.#sources)
     const { options, log } = checkConfig(settings, 'the configuration')
     const changed = changedKeys(this.#running, settings)

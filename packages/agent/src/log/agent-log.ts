@@ -1,6 +1,8 @@
+import { escapeForTerminal } from 'hearsay/internal/base'
 import pino from 'pino'
 import { type AdjustableLogger, type LogLevel } from './log-level.ts'
-import { TextLogFormatter } from './text-lines.ts'
+import { LogOutput } from './log-output.ts'
+import { toTextLine } from './text-lines.ts'
 
 /** The log formats: human-readable text, or one JSON object per line. */
 export const LOG_FORMATS = ['text', 'json'] as const
@@ -12,19 +14,22 @@ export interface LogOptions {
 }
 
 /**
- * Creates a pino logger that writes to standard error. Writes are synchronous, so that the last lines before a crash
- * are not lost.
+ * Creates a pino logger that writes to standard error. It never blocks: while the output is stalled, up to 1 MiB of
+ * lines wait, and older ones are dropped and counted. At exit, it waits up to a second for the output.
  *
  * @example
  * const agent = await createAgent({ logger: openLog({ level: 'info', format: 'json' }) })
  */
 export function openLog({ level, format }: LogOptions): AdjustableLogger {
-  const target = pino.destination({ fd: 2, sync: true })
+  const toLine = format === 'json' ? (json: string): string => `${escapeForTerminal(json.trimEnd())}\n` : toTextLine
+  const msg = 'dropped log lines, because the output was stalled or full'
+  const output = new LogOutput((lines) => toLine(JSON.stringify({ level: 'warn', time: new Date(), lines, msg })))
   const options: pino.LoggerOptions = {
     level,
     base: null,
     timestamp: pino.stdTimeFunctions.isoTime,
     formatters: { level: (label) => ({ level: label }) },
   }
-  return pino(options, format === 'json' ? target : new TextLogFormatter((line) => target.write(line)))
+  const logger = pino(options, { write: (json) => output.write(toLine(json)) })
+  return Object.assign(logger, { droppedLines: () => output.dropped })
 }

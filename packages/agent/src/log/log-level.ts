@@ -9,6 +9,8 @@ export type LogLevel = (typeof LOG_LEVELS)[number]
 /** A logger whose level can be changed at runtime, such as a pino logger. */
 export interface AdjustableLogger extends Logger {
   level: string
+  /** Returns the number of lines that the output could not take. */
+  droppedLines?(): number
 }
 
 /** Returns whether a logger's level can be changed. */

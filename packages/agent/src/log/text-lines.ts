@@ -3,19 +3,11 @@ import { escapeForTerminal } from 'hearsay/internal/base'
 /** Fields that are printed in fixed positions. */
 const FIXED_FIELDS = new Set(['time', 'level', 'msg'])
 
-/** Converts pino's JSON lines to text: time, level, message, then `key=value` fields. */
-export class TextLogFormatter {
-  readonly #write: (line: string) => void
-
-  constructor(write: (line: string) => void) {
-    this.#write = write
-  }
-
-  write(json: string): void {
-    const entry = JSON.parse(json) as Readonly<Record<string, unknown>>
-    const level = String(entry['level']).toUpperCase().padEnd(5)
-    this.#write(`${String(entry['time'])} ${level} ${formatMessage(String(entry['msg']), entry)}\n`)
-  }
+/** Converts one of pino's JSON lines to text: time, level, message, then `key=value` fields. */
+export function toTextLine(json: string): string {
+  const entry = JSON.parse(json) as Readonly<Record<string, unknown>>
+  const level = String(entry['level']).toUpperCase().padEnd(5)
+  return `${String(entry['time'])} ${level} ${formatMessage(String(entry['msg']), entry)}\n`
 }
 
 /** Formats a message and its fields as "member joined member=web-1", with control characters escaped. */

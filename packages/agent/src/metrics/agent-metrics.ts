@@ -1,5 +1,6 @@
 import type { HearsayNode } from 'hearsay'
 import type { DnsStats } from '../dns/dns-server.ts'
+import type { AdjustableLogger } from '../log/log-level.ts'
 import { VERSION } from '../version.ts'
 import { Beacons } from './beacons.ts'
 import { FAMILIES, MEMBERLIST_CLIENT, HISTOGRAMS } from './families.ts'
@@ -28,11 +29,18 @@ export class AgentMetrics {
   readonly #node: HearsayNode
   readonly #dns: DnsStats
   readonly #compat: readonly CompatibleMetrics[]
+  readonly #logger: Partial<AdjustableLogger> | undefined
   readonly #changes: StateChanges
   readonly #beacons: Beacons
   #registry: Promise<SnapshotRegistry> | undefined
 
-  constructor(node: HearsayNode, dns: DnsStats, compat: readonly CompatibleMetrics[] = []) {
+  constructor(
+    node: HearsayNode,
+    dns: DnsStats,
+    compat: readonly CompatibleMetrics[] = [],
+    logger?: Partial<AdjustableLogger>,
+  ) {
+    this.#logger = logger
     this.#node = node
     this.#dns = dns
     this.#compat = compat
@@ -79,6 +87,7 @@ export class AgentMetrics {
       httpsExpiresAt: this.httpsExpiresAt(),
       changes: this.#changes,
       dns: this.#dns,
+      droppedLogLines: this.#logger?.droppedLines?.() ?? 0,
       requests: this.requests.all,
       propagation: this.#beacons.times.stats,
     }

@@ -42,6 +42,11 @@ export const FAMILIES: readonly MetricFamily[] = [
   counter('messages_received_total', 'Messages received, by type and transport.', ({ stats }) =>
     byType(stats.messagesReceived),
   ),
+  counter(
+    'log_dropped_lines_total',
+    'Log lines that were dropped, because the output was stalled or full.',
+    (snapshot) => [[{}, snapshot.droppedLogLines]],
+  ),
   counter('dns_responses_total', 'DNS responses, by transport and response code.', ({ dns }) =>
     Object.entries(dns.responses).flatMap(([transport, counts]) =>
       Object.entries(counts).map(([code, count]): [Labels, number] => [{ transport, code }, count]),

@@ -16,6 +16,7 @@ export interface MetricsSnapshot {
   /** When the certificate of the HTTPS port expires, in milliseconds since the Unix epoch. */
   readonly httpsExpiresAt: number | undefined
   readonly changes: StateChanges
+  readonly droppedLogLines: number
   readonly dns: DnsStats
   readonly requests: readonly RequestTimes[]
   /** The propagation delays of beacons. */

@@ -23,7 +23,7 @@ afterAll(() => rmSync(root, { recursive: true }))
 let folder: string
 beforeEach(() => {
   folder = mkdtempSync(join(root, 'test-'))
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance', 'Date'] })
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance', 'Date', 'hrtime'] })
 })
 afterEach(() => {
   vi.useRealTimers()
@@ -236,6 +236,18 @@ describe('a restart', () => {
       agent = await start({ services: [WEB] })
       expect(agent.history).toEqual([status])
     }
+  })
+
+  it.for([
+    { stepMs: -3_600_000, downMs: 11_000, status: 'critical' },
+    { stepMs: 3_600_000, downMs: 1000, status: 'passing' },
+  ])('measures a TTL without the clock, which was set by $stepMs ms', async ({ stepMs, downMs, status }) => {
+    const first = await start({ services: [WEB] })
+    await first.services.updateCheck('service:web', 'passing')
+    await first.services.close()
+    vi.advanceTimersByTime(downMs)
+    vi.setSystemTime(Date.now() + stepMs)
+    expect((await start({ services: [WEB] })).history).toEqual([status])
   })
 
   it('does not run the scripts of clients once they are disallowed', async () => {

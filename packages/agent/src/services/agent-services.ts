@@ -35,9 +35,9 @@ export class AgentServices {
   }
 
   /** @internal */
-  close(): Promise<void> {
+  close(listedMs?: number): Promise<void> {
     this.#isClosed = true
-    return this.#registry.close()
+    return this.#registry.close(listedMs)
   }
 
   /**

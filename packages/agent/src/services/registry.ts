@@ -1,9 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger, NodeWarning } from 'hearsay'
-import { withReservedRoom } from 'hearsay/internal'
+import { onReturn, withReservedRoom } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
 import type { Catalog, HealthStatus } from 'hearsay/plugins'
+import { bootId, monotonicMs } from '../boot.ts'
 import type { LocalService, ServiceOptions } from './api.ts'
 import { CatalogBudget, groupByService, measure, type Reservation } from './budget.ts'
 import type { Check, Definitions } from './definitions.ts'
@@ -77,6 +78,7 @@ export class Registry {
     this.#context = context
     this.#host = {
       nodeName,
+      bootId: bootId(),
       catalog,
       scheduler: new ProbeScheduler(({ serviceId }) => this.service(serviceId)?.name ?? ''),
       updateIntervalMs: options.checkUpdateIntervalMs ?? 300_000,
@@ -145,6 +147,10 @@ export class Registry {
       }
     }
     this.#startSaving()
+    onReturn(this.#context.catalog, () => {
+      for (const check of this.#checks.values()) check.discardCrashedStatus()
+      this.#publishBatch()
+    })
   }
 
   #startSaving(): void {
@@ -181,7 +187,7 @@ export class Registry {
     for (const check of checks) {
       const old = this.#checks.get(check.id)
       const isUnchanged = old?.isConfigured === isConfigured && isDeepStrictEqual(old.definition, check)
-      const state = old && { ...old.saved, expiresAt: undefined }
+      const state = old && { ...old.saved, bootId: undefined, ttlEndsAt: undefined }
       entries.checks.set(check.id, isUnchanged ? old : new RunningCheck(check, isConfigured, this.#host, state))
     }
     this.#commit(entries, change)
@@ -191,10 +197,10 @@ export class Registry {
     }
   }
 
-  saveCheck(id: string): void {
+  saveCheck(id: string, listedUntil?: number): void {
     const check = this.#checks.get(id)
     this.#journal?.set(`check/${id}`, check?.isConfigured ? undefined : check?.definition)
-    this.#journal?.set(`state/${id}`, check?.saved)
+    this.#journal?.set(`state/${id}`, check && { ...check.saved, listedUntil })
   }
 
   /** Resolves when all changes are published and durable. @throws {HearsayError} `ERR_FILE` or `ERR_DISK_FULL` */
@@ -204,8 +210,10 @@ export class Registry {
     await this.#context.confirmed?.()
   }
 
-  async close(): Promise<void> {
+  /** @param listedMs - After a leave, how much longer the instances are listed. Their statuses are valid for that long. */
+  async close(listedMs?: number): Promise<void> {
     for (const check of this.#checks.values()) check.stop()
+    if (listedMs !== undefined) for (const id of this.#checks.keys()) this.saveCheck(id, monotonicMs() + listedMs)
     clearTimeout(this.#batchTimer)
     await Promise.all([this.#journal?.close(), this.#host.scheduler.idle()])
   }

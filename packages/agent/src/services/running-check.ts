@@ -1,4 +1,5 @@
 import type { Catalog, HealthCheck, HealthStatus } from 'hearsay/plugins'
+import { monotonicMs } from '../boot.ts'
 import { followAlias } from './alias.ts'
 import type { LocalCheck } from './api.ts'
 import { setDeadline } from './deadline.ts'
@@ -6,15 +7,18 @@ import type { Check } from './definitions.ts'
 import { type CheckResult, MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'
 import type { ProbeScheduler } from './probes/scheduler.ts'
 
-/** The state of a check that survives a restart. */
+/** The state of a check that survives a restart. Its times are those of {@link monotonicMs}. */
 export interface SavedState extends CheckResult {
-  /** When the TTL ends, in milliseconds since the Unix epoch. */
-  readonly expiresAt?: number | undefined
+  readonly bootId?: string | undefined
+  readonly ttlEndsAt?: number | undefined
+  /** Set after a leave: when the other members stop listing the instance. */
+  readonly listedUntil?: number | undefined
 }
 
 /** The parts of the registry that a running check uses. */
 export interface CheckHost {
   readonly nodeName: string
+  readonly bootId: string
   readonly catalog: Catalog
   readonly scheduler: ProbeScheduler
   readonly updateIntervalMs: number
@@ -26,6 +30,7 @@ export interface CheckHost {
 const MIN_DEREGISTER_MS = 60_000
 /** A saved status may be old, so it is verified within this time, whatever the interval. */
 const MAX_RESTORED_STAGGER_MS = 10_000
+const UNVERIFIED: CheckResult = { status: 'critical', output: 'No result since the host or the agent was down' }
 
 /** The status of one check, and the timers that maintain it. */
 export class RunningCheck {
@@ -37,22 +42,28 @@ export class RunningCheck {
   #latest: CheckResult
   #published: CheckResult
   #publishedAt = performance.now()
-  #expiresAt: number | undefined
+  #ttlEndsAt: number | undefined
+  /** Whether the status is from a run of the agent that crashed, and no result has confirmed it. */
+  #isFromCrash: boolean
   /** Consecutive successes and failures. As in Consul, the first result of a new check meets any threshold. */
   #successes: number
   #failures: number
   readonly #cancel: Partial<Record<'run' | 'ttl' | 'output' | 'deregister', (() => void) | undefined>> = {}
 
   constructor(definition: Check, isConfigured: boolean, host: CheckHost, saved: SavedState | undefined) {
-    const { status = 'critical', output = '', expiresAt } = saved ?? (definition as Partial<SavedState>)
-    const hasExpired = definition.type === 'ttl' && status !== 'critical' && (expiresAt ?? Infinity) < Date.now()
+    const state = (saved ?? definition) as Partial<SavedState>
+    const { status = 'critical', output = '', bootId = host.bootId, ttlEndsAt, listedUntil } = state
+    const isStale = bootId !== host.bootId || (listedUntil ?? Infinity) <= monotonicMs()
+    const hasExpired = definition.type === 'ttl' && (ttlEndsAt ?? Infinity) < monotonicMs()
+    const lapsed = isStale ? UNVERIFIED : hasExpired ? this.#expired(output) : undefined
     this.definition = definition
     this.isConfigured = isConfigured
     this.#host = host
     this.#isRestored = saved !== undefined
-    this.#latest = this.#published = hasExpired ? this.#expired(output) : { status, output }
-    this.#expiresAt = expiresAt
-    this.#successes = this.#failures = this.#isRestored ? 0 : Infinity
+    this.#latest = this.#published = (status !== 'critical' && lapsed) || { status, output }
+    this.#ttlEndsAt = isStale ? undefined : ttlEndsAt
+    this.#isFromCrash = state.bootId !== undefined && listedUntil === undefined
+    this.#successes = this.#failures = this.#isRestored && !isStale ? 0 : Infinity
   }
 
   /** The check as the catalog has it. */
@@ -68,14 +79,13 @@ export class RunningCheck {
   }
 
   get saved(): SavedState {
-    return { ...this.#published, expiresAt: this.#expiresAt }
+    return { ...this.#published, bootId: this.#host.bootId, ttlEndsAt: this.#ttlEndsAt }
   }
 
-  start(): void {
+  start(staggerMs: number = this.#isRestored ? MAX_RESTORED_STAGGER_MS : Infinity): void {
     const { definition } = this
     const { type } = definition
     const { scheduler, nodeName, catalog } = this.#host
-    const staggerMs = this.#isRestored ? MAX_RESTORED_STAGGER_MS : Infinity
     this.#restartTimers()
     if (type === 'alias') this.#cancel.run = followAlias(definition, nodeName, catalog, (result) => this.#set(result))
     else if (type === 'script' && !this.#host.mayRunScript(this))
@@ -84,15 +94,25 @@ export class RunningCheck {
       this.#cancel.run = scheduler.start(definition, staggerMs, (result) => this.#count(result))
   }
 
+  /** Starts again as a new check, if the status is from before a crash, which the service may not have survived. */
+  discardCrashedStatus(): void {
+    if (!this.#isFromCrash || this.#latest.status === 'critical') return
+    this.#cancel.run?.()
+    this.#successes = this.#failures = Infinity
+    this.#set(UNVERIFIED)
+    this.start(0)
+  }
+
   /** Restarts the TTL and the time until deregistration, because a client has registered the check again. */
   renew(): void {
-    this.#expiresAt = undefined
+    this.#ttlEndsAt = undefined
     this.#restartTimers()
   }
 
   /** Sets the status of a TTL check. */
   heartbeat(result: CheckResult): void {
-    this.#expiresAt = undefined
+    this.#ttlEndsAt = undefined
+    this.#isFromCrash = false
     this.#restartTtl()
     this.#set(result)
   }
@@ -110,7 +130,7 @@ export class RunningCheck {
   #restartTtl(): void {
     const { ttlMs } = this.definition
     this.#cancel.ttl?.()
-    this.#expiresAt = ttlMs ? (this.#expiresAt ?? Date.now() + ttlMs) : undefined
+    this.#ttlEndsAt = ttlMs ? (this.#ttlEndsAt ?? monotonicMs() + ttlMs) : undefined
     if (ttlMs) this.#cancel.ttl = setDeadline(ttlMs, () => this.#set(this.#expired(this.#latest.output), true))
   }
 
@@ -134,6 +154,7 @@ export class RunningCheck {
   #count(result: CheckResult): void {
     const { successBeforePassing = 1, failuresBeforeCritical = 1, failuresBeforeWarning } = this.definition
     const hasFailed = result.status === 'critical'
+    this.#isFromCrash &&= hasFailed
     this.#successes = hasFailed ? 0 : this.#successes + 1
     this.#failures = hasFailed ? this.#failures + 1 : 0
     const isDecided = hasFailed ? this.#failures >= failuresBeforeCritical : this.#successes >= successBeforePassing

@@ -18,7 +18,7 @@ export const KEYS = {
   external: 'catalog/external/',
   /** Exists once the store has the external nodes that were registered before it was new. */
   externalCopied: 'consul/external-copied',
-  /** `presence/AGENT` has the agent's lease. Each of its writes is guarded by this key, and puts it again. */
+  /** `presence/AGENT` has the agent's lease, and the boot id of its host. Each of its writes is guarded by this key, and puts it again. */
   presence: 'presence/',
 } as const
 
@@ -42,7 +42,7 @@ export function removal(agent: string): StrongOperation[] {
   ]
 }
 
-/** Returns this agent's restart grace period, and whether its next leave is a restart. */
+/** Returns this agent's restart grace period, and whether its next leave keeps its services listed. */
 export function restartPolicy(catalog: Catalog): { readonly graceMs: number; readonly isAnnounced: boolean } {
   const value = ownEntries(catalog).entries.get('')?.value
   const record = value && decodeRecord('', textOf(value))

@@ -2,6 +2,7 @@ import { HearsayError, type NodeWarning } from 'hearsay'
 import { NODE_CLOCK, ownEntries, Waiters } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
 import type { StrongOperation, StrongStore } from 'hearsay/plugins'
+import { bootId } from '../boot.ts'
 import { faultsOf } from '../faults.ts'
 import { judgeKey } from '../kv/strong-reader.ts'
 import type { AgentNode } from '../options.ts'
@@ -27,6 +28,7 @@ export class CatalogWriter {
   readonly #store: StrongStore
   readonly #warn: (warning: NodeWarning) => void
   readonly #presence: string
+  readonly #bootId = bootId()
   readonly #waiters = new Waiters(NODE_CLOCK)
   readonly #stop = new AbortController()
   #stored: Stored | undefined
@@ -88,7 +90,7 @@ export class CatalogWriter {
     const { graceMs, isAnnounced } = restartPolicy(this.#node.catalog)
     this.stop()
     const lease = isAnnounced ? await this.#store.grantLease(Math.max(1000, graceMs), { signal }) : undefined
-    const kept = [this.#presence, judgeKey(this.#node.name)].map((key) => put(key, '', lease?.id))
+    const kept = [put(this.#presence, this.#bootId, lease?.id), put(judgeKey(this.#node.name), '', lease?.id)]
     const operations = lease === undefined ? removal(this.#node.name) : kept
     await this.#store.transact({ operations }, { signal })
   }
@@ -114,7 +116,7 @@ export class CatalogWriter {
     const stored = (this.#stored ??= await this.#readStored())
     const version = this.#version
     const changes = this.#changes(stored)
-    while (changes.length > 0 || !stored.isAnnounced) await this.#write(stored, takeBatch(changes))
+    while (changes.length > 0 || !stored.isAnnounced) await this.#write(stored, changes)
     this.#confirmedVersion = version
     this.#problem = 'no response'
     this.#waiters.notify()
@@ -127,7 +129,11 @@ export class CatalogWriter {
     const [[presence] = [], found = []] = results
     const entries = new Map(found.map(({ key, value }) => [key.slice(prefix.length), textOf(value)]))
     const until = performance.now() + restartPolicy(this.#node.catalog).graceMs
-    this.#inherited ??= { keys: new Set(presence === undefined ? [] : entries.keys()), until }
+    const hasBooted = presence !== undefined && ![this.#bootId, ''].includes(textOf(presence.value))
+    const kept = [...entries.keys()].filter((key) => !(hasBooted && key.startsWith(`${this.#node.name}\n`)))
+    // Only the other members can tell an agent that has crashed that its saved statuses are no longer valid.
+    if (presence === undefined && entries.size > 0) await this.#node.seedsTried
+    this.#inherited ??= { keys: new Set(presence === undefined ? [] : kept), until }
     return { entries, revision: presence?.modRevision ?? 0, isAnnounced: false }
   }
 
@@ -143,19 +149,21 @@ export class CatalogWriter {
     })
   }
 
-  async #write(stored: Stored, changes: readonly [string, string | undefined][]): Promise<void> {
+  /** Removes and writes one batch. A failed agent turns alive with the last one, so that no old status is revived. */
+  async #write(stored: Stored, pending: [string, string | undefined][]): Promise<void> {
     const { name } = this.#node
+    const changes = takeBatch(pending)
     const operations = changes.map(
       ([key, text]): StrongOperation =>
         text === undefined ? { type: 'delete', key: entriesOf(name) + key } : put(entriesOf(name) + key, text),
     )
-    operations.push(put(this.#presence, '', this.#lease), put(KEYS.version, ''))
-    if (!stored.isAnnounced) operations.push(put(KEYS.agent + name, 'alive'))
+    operations.push(put(this.#presence, this.#bootId, this.#lease), put(KEYS.version, ''))
+    if (!stored.isAnnounced && pending.length === 0) operations.push(put(KEYS.agent + name, 'alive'))
     const guards = [{ key: this.#presence, modRevision: stored.revision }]
     const { succeeded, revision } = await this.#store.transact({ guards, operations }, { signal: this.#stop.signal })
     if (!succeeded) throw new Error('its lease has expired, or another agent has the same name')
     stored.revision = revision
-    stored.isAnnounced = true
+    stored.isAnnounced ||= pending.length === 0
     for (const [key, text] of changes) {
       if (text === undefined) stored.entries.delete(key)
       else stored.entries.set(key, text)

@@ -548,7 +548,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
         options({ gossip: FLAG }),
       ],
       deregisterNode: [name('rds')],
-      announceRestart: [],
+      announceRestart: [options({ keepServices: FLAG })],
       ready: [WAIT],
     },
   ],

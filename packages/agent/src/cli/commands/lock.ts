@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:os'
 import { Command } from 'commander'
@@ -31,25 +31,35 @@ async function run(key: string, command: string[], options: ClientOptions & { ti
   const lock = new ConsulLock(createContext(options).client, key)
   const giveUp = (): void => lock.cancel(new CliError(EXIT.timeout, `${lock.key} was not acquired in ${timeout}s`))
   const timer = timeout === undefined ? undefined : setTimeout(giveUp, timerMs(timeout))
-  const stopListening = onTerminationSignals(() => lock.cancel(new CliError(EXIT.interrupted, 'interrupted')))
+  const signals = { target: (_: NodeJS.Signals): void => lock.cancel(new CliError(EXIT.interrupted, 'interrupted')) }
+  const stopListening = onTerminationSignals((signal) => signals.target(signal))
   try {
-    const token = await lock.acquire(`hearsay lock at '${lock.key}'`).finally(() => {
-      clearTimeout(timer)
-      stopListening()
-    })
+    const token = await lock.acquire(`hearsay lock at '${lock.key}'`).finally(() => clearTimeout(timer))
     const env = { HEARSAY_FENCING_TOKEN: String(token), HEARSAY_LOCK_SESSION: lock.session, CONSUL_LOCK_HELD: 'true' }
-    process.exitCode = await runUntil(lock.signal, command, env)
+    process.exitCode = await runUntil(
+      lock.signal,
+      command,
+      env,
+      (child) => (signals.target = (signal) => void child.kill(signal)),
+    )
   } finally {
     await lock.release().catch((error: unknown) => {
       process.stderr.write(`hearsay: the lock's session is left to expire: ${errorMessage(error)}\n`)
     })
+    stopListening()
   }
 }
 
 /** Returns the command's exit code once all of its processes have ended. @throws The reason of `lost`. */
-async function runUntil(lost: AbortSignal, [program = '', ...args]: string[], env: object): Promise<number> {
+async function runUntil(
+  lost: AbortSignal,
+  [program = '', ...args]: string[],
+  env: object,
+  onSpawn: (child: ChildProcess) => void,
+): Promise<number> {
   const { ProcessGroup } = await import('hearsay/internal')
   lost.throwIfAborted()
+  process.on('SIGTSTP', () => {}) // Ctrl-Z would stop the renewals, but not the command
   // If this process is killed, the pipe closes, and the watchdog kills the command before its session expires. The
   // watchdog starts first, because the command would otherwise run unguarded for as long as a start takes.
   const watchdog = spawn('/bin/sh', ['-c', 'read pid || exit; read _; kill -KILL -$pid'], {
@@ -64,11 +74,10 @@ async function runUntil(lost: AbortSignal, [program = '', ...args]: string[], en
   }
   watchdog.stdin.write(`${child.pid}\n`)
   const group = new ProcessGroup(child.pid)
-  const stopListening = onTerminationSignals((signal) => child.kill(signal))
+  onSpawn(child)
   lost.addEventListener('abort', () => void group.terminate())
   const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals]
   await group.terminate()
-  stopListening()
   watchdog.kill()
   lost.throwIfAborted()
   return code ?? 128 + constants.signals[signal]

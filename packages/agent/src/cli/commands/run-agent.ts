@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError } from 'hearsay'
 import { DEFAULT_LEAVE_TIMEOUT_MS } from 'hearsay/internal'
 import { OptionError } from 'hearsay/internal/base'
@@ -15,11 +16,17 @@ import {
 } from '../../index.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { hasLostData, maxLeaveMs } from '../leave-outcome.ts'
-import { notifyServiceManager } from '../service-manager.ts'
+import { isHostStopping, notifyServiceManager } from '../service-manager.ts'
+import { STOP_SIGNALS } from '../termination-signals.ts'
 import { type CollectedFlags, flagsBySetting } from './agent-flags.ts'
+
+const JOIN_WAIT_MS = 5000
 
 /** Runs an agent until it is stopped. @throws {CliError} */
 export async function runAgent(file: string | undefined, collected: CollectedFlags): Promise<void> {
+  let isReloadDue = false
+  let onHangup = (): void => void (isReloadDue = true) // the file may have changed since it was read
+  process.on('SIGHUP', () => onHangup())
   const { options, logger } = await configure(file, collected)
   const demo = collected['demoWorkload'] === undefined ? undefined : await import('../up/demo-workload.ts')
   const starting = startAgent({ ...options, ...demo?.WORKLOAD_OPTIONS })
@@ -31,8 +38,9 @@ export async function runAgent(file: string | undefined, collected: CollectedFla
   process.send?.({ address: node.address, http: agent.httpAddress ?? '', dns: agent.dnsAddress ?? '' })
   stopWithParent(agent)
   demo?.runWorkload(agent).catch((error: Error) => logger.warn({ reason: error.message }, 'the demo workload stopped'))
-  reloadOnSignal(agent, logger)
-  notifySystemd(logger, 'READY=1', `STATUS=${node.name} on ${node.address}`)
+  onHangup = () => void (signals.isLeaving || reload(agent, logger))
+  if (isReloadDue) onHangup()
+  if (!signals.isLeaving) notifySystemd(logger, 'READY=1', `STATUS=${node.name} on ${node.address}`)
   await agent.closed
   logger.info({ member: node.name }, 'agent stopped')
   if (signals.isLeaving && hasLostData(await agent.leave()))
@@ -48,6 +56,7 @@ async function configure(
     const { config, settings, warnings } = await LiveConfig.load(sources)
     const options = { ...agentOptions(settings), dns: readDns(settings) } // unlike in createAgent(), on by default
     const logger = openLog(logOptions(settings))
+    process.removeAllListeners('warning').on('warning', ({ name, message }) => logger.warn({ code: name }, message))
     for (const warning of warnings) logger.warn({}, warning)
     if ((collected['key'] ?? collected['wanKey']) !== undefined) hideKeyFlag(logger)
     return { options: { ...options, logger, reload: (node, target) => config.reload(node, logger, target) }, logger }
@@ -90,6 +99,8 @@ function stopWithParent(agent: Agent): void {
 /**
  * Leaves the cluster gracefully on the first signal, and exits immediately on the second. Peers may learn of the agent
  * before startup completes, so the handlers are installed before then.
+ *
+ * SIGTERM may be a restart of only the agent, so its services stay listed unless the host is shutting down.
  */
 function leaveOnSignals(
   starting: Promise<Agent>,
@@ -102,25 +113,30 @@ function leaveOnSignals(
     state.isLeaving = true
     logger.info({ signal }, 'leaving the cluster')
     notifySystemd(logger, 'STOPPING=1', 'STATUS=leaving the cluster')
-    setTimeout(() => process.exit(EXIT.failed), maxLeaveMs(leaveTimeoutMs)).unref()
-    void starting.then(
-      (agent) => agent.leave({ restart: true }),
+    setTimeout(() => {
+      logger.error({}, 'the leave is stuck, exiting')
+      process.exit(EXIT.failed)
+    }, maxLeaveMs(leaveTimeoutMs)).unref()
+    void Promise.all([starting, signal !== 'SIGTERM' || isHostStopping()]).then(
+      async ([agent, isStop]) => {
+        // A seed may have admitted the agent already, and must be known to be told of the leave.
+        if (agent.node.members().length === 1) await Promise.race([agent.node.seedsTried, sleep(JOIN_WAIT_MS)])
+        await agent.leave({ restart: true, keepServices: !isStop })
+      },
       () => {}, // reported by runAgent()
     )
   }
-  for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, onSignal)
+  for (const signal of STOP_SIGNALS) process.on(signal, onSignal)
   return state
 }
 
-function reloadOnSignal(agent: Agent, logger: AdjustableLogger): void {
-  process.on('SIGHUP', () => {
-    agent.reload().then(
-      (reloaded) => logger.info(reloaded, 'configuration reloaded'),
-      (error: Error) => logger.error({ reason: error.message }, 'reload failed, keeping the previous configuration'),
-    )
-  })
+function reload(agent: Agent, logger: AdjustableLogger): Promise<void> {
+  return agent.reload().then(
+    (reloaded) => logger.info(reloaded, 'configuration reloaded'),
+    (error: Error) => logger.error({ reason: error.message }, 'reload failed, keeping the previous configuration'),
+  )
 }
 
 function notifySystemd(logger: AdjustableLogger, ...states: readonly string[]): void {
-  notifyServiceManager(states, (reason) => logger.warn({ reason }, 'could not notify systemd'))
+  void notifyServiceManager(states).then((reason) => reason && logger.warn({ reason }, 'could not notify systemd'))
 }

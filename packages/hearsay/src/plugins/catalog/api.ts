@@ -169,6 +169,11 @@ export interface CatalogOptions {
   readonly datacenter?: string | undefined
   /** How long this node's instances stay listed when it restarts, in milliseconds. Default: 15000. */
   readonly restartGraceMs?: number | undefined
+  /**
+   * Identifies the current boot of the host. If it has changed after a restart, the node's earlier instances are removed
+   * at once, because their processes have ended. Default: unknown.
+   */
+  readonly bootId?: string | undefined
 }
 
 /** `node.catalog`: the services of all members. */
@@ -250,8 +255,10 @@ export interface Catalog {
   /**
    * Tells the cluster that the next `node.leave()` is a restart, during which the services keep running. They then stay
    * listed and healthy for `restartGraceMs`, instead of being removed. A node with a `snapshot` rejoins its members.
+   *
+   * @param options - With `keepServices: false`, the services stop too, as in a reboot, so the leave removes them.
    */
-  announceRestart(): void
+  announceRestart(options?: { readonly keepServices?: boolean | undefined }): void
   /** Whether the first copy of the catalog has arrived. Until then, {@link view} is incomplete. */
   readonly isReady: boolean
   /**

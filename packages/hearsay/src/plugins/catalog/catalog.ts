@@ -21,7 +21,7 @@ import type {
   ServiceRegistration,
   WatchOptions,
 } from './api.ts'
-import { type CatalogRecord, decodeRecord, encodeRecord, keyOf } from './entries.ts'
+import { type CatalogRecord, decodeRecord, encodeRecord, keyOf, type RestartPolicy } from './entries.ts'
 import type { Listing } from './listing.ts'
 import { checkIdentifier, toNode, toService } from './records.ts'
 import { checkQuery, selectInstances } from './select.ts'
@@ -35,12 +35,14 @@ export class NodeCatalog implements Catalog {
   readonly view: CatalogView
   /** @internal See {@link loadLocalNodes}. */
   localNodeLoader: ((isInUse: boolean) => Promise<unknown> | undefined) | undefined
+  /** @internal See {@link onReturn}. */
+  onReturn: (() => void) | undefined
   /** @internal See {@link withReservedRoom}. */
   isRoomReserved = false
   readonly #context: Context
   readonly #layer: CatalogGossip
   readonly #listing: Listing
-  readonly #graceMs: number
+  readonly #policy: Pick<RestartPolicy, 'graceMs' | 'bootId'>
   readonly #rtt: (a: string, b?: string) => number | undefined
   readonly #watches: Watches
   /** The calls of {@link ready} that are waiting, each with the function that resolves it. */
@@ -56,14 +58,14 @@ export class NodeCatalog implements Catalog {
     context: Context,
     mounted: MountedProtocol<CatalogGossip, CatalogEvent>,
     listing: Listing,
-    graceMs: number,
+    policy: Pick<RestartPolicy, 'graceMs' | 'bootId'>,
     rtt: (a: string, b?: string) => number | undefined,
   ) {
     this.view = listing.table
     this.#context = context
     this.#layer = mounted.layer
     this.#listing = listing
-    this.#graceMs = graceMs
+    this.#policy = policy
     this.#rtt = rtt
     this.#restart = context.use(restartIntent())
     const ready = new Promise<void>((resolve) => {
@@ -83,6 +85,11 @@ export class NodeCatalog implements Catalog {
     context.hook('start', () => {
       this.#writePolicy()
       this.updateNode({})
+    })
+    context.membership.serf.on('join', () => {
+      if (this.onReturn === undefined || context.membership.swim.layer.wasAbsent !== true) return
+      context.host.afterCallback(this.onReturn)
+      this.onReturn = undefined
     })
     context.hook('leave', () => this.#leave())
     context.hook('close', () => {
@@ -170,13 +177,14 @@ export class NodeCatalog implements Catalog {
     return this.#listing.setLocal(name, undefined) || this.#delete(this.#keysOf(name))
   }
 
-  announceRestart(): void {
+  announceRestart(options: { readonly keepServices?: boolean | undefined } = {}): void {
+    checkOptionTypes(options, { keepServices: ['boolean'] })
     this.#context.assertOpen()
     this.#restart.isAnnounced = true
-    if (this.#graceMs === 0) return
-    const { version } = this.#layer.own
+    const isKept = options.keepServices !== false && this.#policy.graceMs > 0
+    if (this.#isLeaving) return
+    this.#announcedAfter = isKept ? (this.#announcedAfter ?? this.#layer.own.version) : undefined
     this.#writePolicy()
-    this.#announcedAfter ??= version
   }
 
   async ready(options: Pick<DiscoverOptions, 'timeoutMs' | 'signal'> = {}): Promise<void> {
@@ -214,8 +222,8 @@ export class NodeCatalog implements Catalog {
   }
 
   #writePolicy(): void {
-    const [graceMs, hasLocalNodes] = [this.#graceMs, this.#hasLocalNodes]
-    const record = { kind: 'restart', graceMs, isAnnounced: this.#restart.isAnnounced, hasLocalNodes } as const
+    const [isAnnounced, hasLocalNodes] = [this.#announcedAfter !== undefined, this.#hasLocalNodes]
+    const record = { kind: 'restart', ...this.#policy, isAnnounced, hasLocalNodes } as const
     withReservedRoom(this, () => this.#write([record]))
   }
 
@@ -309,6 +317,11 @@ export function withReservedRoom(catalog: Catalog, change: () => void): void {
  */
 export function loadLocalNodes(catalog: Catalog, load: NodeCatalog['localNodeLoader']): void {
   ;(catalog as NodeCatalog).localNodeLoader = load
+}
+
+/** Calls `action` before this node's entries spread, if the cluster that it joins has declared it failed or does not know it. */
+export function onReturn(catalog: Catalog, action: () => void): void {
+  ;(catalog as NodeCatalog).onReturn = action
 }
 
 function tooLarge(what: string, bytes: number, maxBytes: number): HearsayError {

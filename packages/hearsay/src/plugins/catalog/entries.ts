@@ -12,6 +12,8 @@ export interface RestartPolicy {
   readonly isAnnounced: boolean
   /** Whether it lists nodes that it does not gossip, which a starting member must get from elsewhere. */
   readonly hasLocalNodes?: boolean
+  /** See `CatalogOptions.bootId`. */
+  readonly bootId?: string | undefined
 }
 
 /** The content of one gossiped entry. A service and its checks are one entry, so that they change together. */
@@ -27,8 +29,13 @@ export function keyOf(node: string, serviceId = ''): string {
 
 /** Returns the key and the JSON value of a record. What the key holds, and what is empty, is left out of the value. */
 export function encodeRecord(record: CatalogRecord): readonly [key: string, json: string] {
-  if (record.kind === 'restart')
-    return ['', JSON.stringify([record.graceMs, record.isAnnounced, ...(record.hasLocalNodes ? [true] : [])])]
+  if (record.kind === 'restart') {
+    const { graceMs, isAnnounced, hasLocalNodes = false, bootId } = record
+    return [
+      '',
+      JSON.stringify([graceMs, isAnnounced, hasLocalNodes, bootId].slice(0, bootId ? 4 : hasLocalNodes ? 3 : 2)),
+    ]
+  }
   if (record.kind === 'node') return [keyOf(record.node.name), compactJson({ ...record.node, name: '' })]
   const { service } = record
   const weights = service.weights.passing === 1 && service.weights.warning === 1 ? '' : service.weights
@@ -39,12 +46,13 @@ export function encodeRecord(record: CatalogRecord): readonly [key: string, json
 export function decodeRecord(key: string, json: string): CatalogRecord {
   const value: unknown = JSON.parse(json)
   if (key === '') {
-    const [graceMs, isAnnounced, marker] = value as unknown[]
+    const [graceMs, isAnnounced, marker, bootId] = value as unknown[]
     return {
       kind: 'restart',
       graceMs: checkGrace(graceMs),
       isAnnounced: isAnnounced === true,
       hasLocalNodes: marker === true,
+      bootId: typeof bootId === 'string' ? bootId : undefined,
     }
   }
   const [node = '', id = ''] = key.split('\n')

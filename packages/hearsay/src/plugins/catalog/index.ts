@@ -23,8 +23,8 @@ export type * from './api.ts'
  * console.log(await node.catalog.discover('orders'))
  */
 export function catalog(options: CatalogOptions = {}): Plugin<CatalogApi, never, { readonly catalog: CatalogStats }> {
-  checkOptionTypes(options, { datacenter: ['string'], restartGraceMs: ['number'] })
-  const { datacenter = 'dc1', restartGraceMs = 15_000 } = options
+  checkOptionTypes(options, { datacenter: ['string'], restartGraceMs: ['number'], bootId: ['string'] })
+  const { datacenter = 'dc1', restartGraceMs = 15_000, bootId } = options
   if (!DATACENTER_NAME.test(datacenter))
     throw badOption(`datacenter is "${datacenter}", but must be 1 to 63 lowercase letters, digits, "-" and "_"`)
   const graceMs = checkGrace(restartGraceMs)
@@ -66,7 +66,7 @@ export function catalog(options: CatalogOptions = {}): Plugin<CatalogApi, never,
         if (a === b) return 0
         return node.member(a) && node.member(b) && coordinates.rtt(a, b)
       }
-      const api = new NodeCatalog(context, mounted, listing, graceMs, rtt)
+      const api = new NodeCatalog(context, mounted, listing, { graceMs, bootId }, rtt)
       return { catalog: api }
     },
   }

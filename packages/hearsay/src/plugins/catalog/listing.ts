@@ -193,6 +193,8 @@ export class Listing {
       else if (record !== null) records.set(entry.key, record)
     }
     if (restart.graceMs === 0) inherited.clear()
+    if (restart.bootId !== undefined && restart.bootId !== (previous?.restart.bootId ?? restart.bootId))
+      for (const key of inherited.keys()) if (key.startsWith(keyOf(name))) inherited.delete(key)
     return { instance, version, records, inherited, restart, isFailed: false, expiresAt: undefined }
   }
 

@@ -36,6 +36,8 @@ export class PushPullExchange {
   waiting: WaitingExchange | undefined
   /** Whether a join asks for the peer's table before it sends this node's, which memberlist would merge in any case. */
   asksFirst: (() => boolean) | undefined
+  /** Whether the first table from a peer listed this node as dead, or not at all. Undefined until then. */
+  wasAbsent: boolean | undefined
   readonly #context: SwimContext
   readonly #rules: StateRules
   #joining: Map<PeerId, 'asking' | 'pushing'> | undefined
@@ -203,6 +205,7 @@ export class PushPullExchange {
     ours: readonly MemberRecord[] = this.#members(),
   ): string | undefined {
     const isSolicited = theirs.tag === SWIM_TAGS.pushPullReply
+    this.wasAbsent ??= !theirs.members.some(({ node, state }) => node === this.#context.node && state !== 'dead')
     const rejection = this.#mergeMembers(from, theirs.members, ours, isSolicited)
     if (rejection !== undefined) {
       emit(this.#context, { type: 'incompatible', peer: from, reason: rejection })

@@ -143,6 +143,11 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     return this.#context.table.live
   }
 
+  /** Whether the first peer that this node met had declared it dead, or did not know it. Undefined until then. */
+  get wasAbsent(): boolean | undefined {
+    return this.#exchange.wasAbsent
+  }
+
   get health(): number {
     return this.#context.awareness.score
   }

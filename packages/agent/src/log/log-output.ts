@@ -1,0 +1,80 @@
+import { fstatSync, write, writeSync } from 'node:fs'
+
+const STDERR = 2
+/** Beyond this many waiting characters, the oldest lines are dropped. */
+const MAX_WAITING = 1 << 20
+const RETRY_MS = 50
+const EXIT_TIMEOUT_MS = 1000
+
+/**
+ * Writes lines to standard error without blocking, also if its reader has stalled or gone, or its disk is full. A stream
+ * of Node.js cannot do that: it blocks on a terminal or file, buffers without limit for a pipe, and ends at an error.
+ */
+export class LogOutput {
+  /** The number of lines that were dropped. */
+  dropped = 0
+  readonly #describeGap: (lines: number) => string
+  /** A file has no non-blocking mode, so the thread pool writes to it. */
+  readonly #isFile = fstatSync(STDERR).isFile()
+  readonly #waiting: string[] = []
+  #waitingLength = 0
+  #reported = 0
+  #unwritten = Buffer.alloc(0)
+  #isBusy = false
+
+  /** @param describeGap - Returns the line that takes the place of dropped ones. */
+  constructor(describeGap: (lines: number) => string) {
+    this.#describeGap = describeGap
+    process.stderr.on('error', () => {})
+    process.on('exit', () => this.#flushAtExit())
+  }
+
+  write(line: string): void {
+    this.#waiting.push(line)
+    this.#waitingLength += line.length
+    for (; this.#waitingLength > MAX_WAITING; this.dropped++) this.#waitingLength -= this.#waiting.shift()?.length ?? 0
+    if (!this.#isBusy) this.#flush()
+  }
+
+  #flush(): void {
+    this.#isBusy = this.#isFile ? this.#fill() : this.#writeNow() !== undefined
+    if (!this.#isBusy) return
+    const retry = (): void => void setTimeout(() => this.#flush(), RETRY_MS).unref()
+    if (!this.#isFile) return retry()
+    const bytes = this.#unwritten
+    this.#unwritten = Buffer.alloc(0) // so that an exit does not write them again
+    write(STDERR, bytes, (error, written) => {
+      this.#unwritten = bytes.subarray(error ? 0 : written)
+      if (error) retry()
+      else this.#flush()
+    })
+  }
+
+  /** Takes the next lines once the previous ones are written. Returns whether there is anything to write. */
+  #fill(): boolean {
+    if (this.#unwritten.length > 0) return true
+    const gap = this.dropped > this.#reported ? this.#describeGap(this.dropped - this.#reported) : ''
+    this.#unwritten = Buffer.from(gap + this.#waiting.splice(0).join(''))
+    this.#reported = this.dropped
+    this.#waitingLength = 0
+    return this.#unwritten.length > 0
+  }
+
+  /** Writes as much as the output accepts. Returns the code of the error that stopped it. */
+  #writeNow(): string | undefined {
+    try {
+      // Each time, because other processes that share the pipe or terminal can change the mode.
+      ;(process.stderr as { _handle?: { setBlocking?(isBlocking: boolean): void } })._handle?.setBlocking?.(false)
+      while (this.#fill()) this.#unwritten = this.#unwritten.subarray(writeSync(STDERR, this.#unwritten))
+      return undefined
+    } catch (error) {
+      return (error as NodeJS.ErrnoException).code ?? ''
+    }
+  }
+
+  #flushAtExit(): void {
+    const deadline = performance.now() + EXIT_TIMEOUT_MS
+    const neverSet = new Int32Array(new SharedArrayBuffer(4))
+    while (this.#writeNow() === 'EAGAIN' && performance.now() < deadline) Atomics.wait(neverSet, 0, 0, 5)
+  }
+}
