@@ -131,7 +131,8 @@ function flood(ports: Ports, signal: AbortSignal): () => number {
     const socket = isTls ? connectTls({ ...options, rejectUnauthorized: false }) : connect(options)
     sockets.add(socket.on('error', () => {}).on('close', () => sockets.delete(socket)))
     socket.on('connect', () => opened++).write(input)
-    if (sockets.size > 4 * FILE_LIMIT) sockets.values().next().value?.destroy()
+    const [oldest = socket] = sockets
+    if (sockets.size > 4 * FILE_LIMIT) sockets.delete(oldest.destroy())
   }
   const udp = createSocket('udp4').on('error', () => {})
   void (async () => {

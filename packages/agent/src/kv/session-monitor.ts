@@ -18,7 +18,7 @@ export function bindingProblem(
   if (node === undefined) return 'Missing node registration'
   const checks = [
     ...node.checks.filter(({ id }) => id === 'serfHealth' || mayRead('node', node.name)),
-    ...view.instancesOn(node.name).flatMap(({ name, checks }) => (mayRead('service', name) ? checks : [])),
+    ...view.instancesOn(node.name).flatMap((instance) => (mayRead('service', instance.name) ? instance.checks : [])),
   ]
   for (const id of [...session.checks, ...session.nodeChecks, ...session.serviceChecks]) {
     const check = checks.find((candidate) => candidate.id === id)
