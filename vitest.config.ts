@@ -44,6 +44,7 @@ const QUICK = [
 
 /** The exceptions to {@link QUICK}. */
 const SLOW = [
+  'packages/hearsay/src/transport/replay.test.ts',
   'packages/hearsay/src/**/{real-*,simulated,fake-timers,accrual,timing-wheel,lzw,healing}.test.ts',
   'packages/hearsay/src/{sim,protocols/detection,protocols/dissemination/{pubsub,relay,rumor}}/**/*.test.ts',
   'packages/hearsay/src/protocols/state/crdt/{lww-map,faulty-member}.test.ts',

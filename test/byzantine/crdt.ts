@@ -92,7 +92,7 @@ function deltaMessage(target: Target, node: string, bytes: Uint8Array): CrdtRepl
     tag: VALUES_TAGS.delta,
     ...target,
     ...flags,
-    replica: `${node}/x`,
+    replica: `${node}/@x`,
     hash: 0,
     respondsTo: 0,
     request: 0,

@@ -286,10 +286,10 @@ export class Cluster {
     const isGone = ({ end, leave }: Process): boolean =>
       end !== undefined && end.at >= startedAt && (leave?.unconfirmed.some(({ kind }) => kind === 'vote') ?? true)
     if (this.#plan.hasQuorum !== true || !this.history.processes.some(isGone)) return
-    const advised = this.running.find(({ node }) =>
+    const advised = this.running.filter(({ node }) =>
       node.findings().some(({ advice }) => advice.includes('forgetMissing')),
     )
-    advised?.node.partition?.forgetMissing()
+    for (const { node } of this.#plan.isStrict === true ? advised : advised.slice(0, 1)) node.partition?.forgetMissing()
   }
 
   #recordPause(applications: readonly Application[], isPaused: boolean): void {

@@ -24,3 +24,8 @@ export const PACKET = 0
 export function packet(parts: readonly Message[], allowsChecksum = false): Packet {
   return { tag: PACKET, parts, allowsChecksum }
 }
+
+/** Returns the parts of a packet, or any other message as the only part. */
+export function partsOf(message: Message): readonly Message[] {
+  return message.tag === PACKET ? (message as Packet).parts : [message]
+}

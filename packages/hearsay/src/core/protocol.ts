@@ -4,6 +4,7 @@ import { VarintReader } from '../base/varint.ts'
 import type { LayerEvent } from './event.ts'
 import { type Addresses, type Field, type Sink, UINT } from './fields.ts'
 import type { Message } from './message.ts'
+import type { Signer } from './signatures.ts'
 import { WireError } from './wire-error.ts'
 
 /** The lowest protocol id that applications may use. Lower ids are reserved for hearsay. */
@@ -60,6 +61,11 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
    * members must agree on who is present, as for a quorum. Default: `false`.
    */
   readonly bypassesQuarantine?: boolean
+  /**
+   * In strict mode, returns whether a message speaks only for the member that has sent it. Any other message is dropped
+   * before it reaches the layer, and counted as `ERR_WRONG_SENDER`. Set it if a message names its sender. Default: yes.
+   */
+  isFirstHand?(message: M, sender: Pick<Signer, 'name' | 'instance'>): boolean
   /** Carries the type `E`. It is never set. */
   readonly events?: E
 }

@@ -1,7 +1,7 @@
 /** The member that made a valid signature. */
 export interface Signer {
   readonly name: string
-  /** The run of the member that signed. In strict mode, an instance id belongs to one name. */
+  /** The run of the member that signed. A malicious member can claim another's instance id, so compare the name too. */
   readonly instance: number
   /** The member's public key, in its text form. */
   readonly publicKey: string

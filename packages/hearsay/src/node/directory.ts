@@ -11,6 +11,7 @@ import type {
 } from '../core/ports.ts'
 import type { Protocol } from '../core/protocol.ts'
 import type { Finding } from '../transport/ports.ts'
+import { TUNNEL_PROTOCOL } from '../transport/tunnel-protocol.ts'
 import type { ProtocolStatus } from './api.ts'
 import { NO_LOCATION } from './location.ts'
 import { type ProtocolSupport, readLocation, readProtocols, readTrailer, supportOf, type Trailer } from './metadata.ts'
@@ -37,6 +38,8 @@ interface Instance {
   readonly peer: PeerId
   readonly id: number
   readonly location: MemberLocation
+  /** Whether it speaks the transport's own protocol, and no other program has taken its address since. */
+  isReceiver: boolean
   /** Undefined unless the instance is the live member at its address. */
   group: Group | undefined
   /** The position in `group.peers`. */
@@ -48,6 +51,7 @@ interface Group {
   readonly advertised: Uint8Array
   /** Whether quarantine separates this node from these members. `versions` then omits most protocols. */
   readonly isExcluded: boolean
+  readonly isReceiver: boolean
   /** The negotiated version of each mounted protocol, by id. */
   readonly versions: ReadonlyMap<number, number>
   /** Why a protocol that both sides have mounted cannot be used, by id. */
@@ -96,6 +100,8 @@ export class MemberDirectory {
     if (member.peer === this.#owner.self) return
     const trailer = readTrailer(member.meta)
     const current = this.#liveAt(member.peer)
+    const latest = this.#byPeer[member.peer]
+    if (trailer === undefined && latest !== undefined) latest.isReceiver = false
     const isSameName = current?.name === member.node
     if (isSameName && current.id === trailer?.instance)
       return this.#notify(current.group as Group, { type: 'member-updated', member })
@@ -158,6 +164,12 @@ export class MemberDirectory {
   /** Returns the instance id of the live member at an address. */
   instanceAt(peer: PeerId): number | undefined {
     return this.#liveAt(peer)?.id
+  }
+
+  /** Implements `Directory.receiverAt`. */
+  receiverAt(peer: PeerId): number | undefined {
+    const instance = this.#byPeer[peer]
+    return instance?.isReceiver === true ? instance.id : undefined
   }
 
   /** Returns the name of the live member at an address. */
@@ -248,7 +260,8 @@ export class MemberDirectory {
     const previous = this.#byPeer[peer]
     if (previous !== undefined) this.#senders.delete(previous.id)
     while (this.#byPeer.length < peer) this.#byPeer.push(undefined) // a gap would turn the array into a hash table
-    this.#byPeer[peer] = { name, peer, id, location: readLocation(location), group, index: group.peers.push(peer) - 1 }
+    const [index, { isReceiver }] = [group.peers.push(peer) - 1, group]
+    this.#byPeer[peer] = { name, peer, id, location: readLocation(location), isReceiver, group, index }
     this.#senders.delete(id)
     this.#revision++
     if (group.mismatches.size > 0) {
@@ -296,7 +309,14 @@ export class MemberDirectory {
       if (mismatch === undefined) versions.set(protocol.id, Math.min(protocol.version, theirs.version))
       else mismatches.set(protocol.id, mismatch)
     }
-    const group = { advertised, isExcluded, versions, mismatches, peers: [] }
+    const group = {
+      advertised,
+      isExcluded,
+      isReceiver: remote.has(TUNNEL_PROTOCOL.id),
+      versions,
+      mismatches,
+      peers: [],
+    }
     this.#groups = [...this.#groups, group]
     return group
   }

@@ -5,7 +5,7 @@ import { RateLimiter } from '../base/rate-limiter.ts'
 import { PacketCodec, WireError } from '../codec/index.ts'
 import { WIRE_IDS } from '../codec/memberlist/message-ids.ts'
 import type { Channel, PeerId } from '../core/env.ts'
-import { type Message, PACKET, type Packet, packet } from '../core/message.ts'
+import { type Message, packet, partsOf } from '../core/message.ts'
 import type { MemberView } from '../core/ports.ts'
 import { isEnvelope } from '../core/protocol.ts'
 import type { Signer, Statement, Verification } from '../core/signatures.ts'
@@ -361,9 +361,15 @@ export class SignedMembership {
 
   /** One pair of names in a million can have the same instance ids. The member that has an id first keeps it. */
   #isInstanceTaken({ node, meta }: Alive): boolean {
-    const directory = this.#owner.directory()
-    const holder = directory.findSender(instanceIn(meta) as number, false)
-    return holder?.isLive === true && directory.nameAt(holder.peer) !== node
+    const { transport, warn } = this.#owner
+    const [directory, instance] = [this.#owner.directory(), instanceIn(meta) as number]
+    const found = directory.findSender(instance, false)
+    const holder = instance === this.#owner.instance ? this.#owner.name : found && directory.nameAt(found.peer)
+    if (found?.isLive === false || holder === undefined || holder === node) return false
+    const message = `ignored ${node}, because ${holder} has the same instance id: one has copied it from the other, so revoke that one`
+    transport.countDrop('ERR_INSTANCE_CONFLICT')
+    warn({ code: 'ERR_INSTANCE_CONFLICT', message, peer: node })
+    return true
   }
 
   #award(name: string): void {
@@ -493,10 +499,6 @@ function signedFormOf(message: Message): Signed | undefined {
 
 function signedRecordOf(member: Pick<MemberView, 'meta'> | undefined): Signed | undefined {
   return member && signedForms.get(member.meta)
-}
-
-function partsOf(message: Message): readonly Message[] {
-  return message.tag === PACKET ? (message as Packet).parts : [message]
 }
 
 function isTable(message: Message): message is PushPull {

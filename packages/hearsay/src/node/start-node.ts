@@ -455,6 +455,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       nameAt: (peer) => this.#members.nameAt(peer),
       liveNameAt: (peer) => this.#directory.nameAt(peer),
       instanceAt: (peer) => this.#directory.instanceAt(peer),
+      receiverAt: (peer) => this.#directory.receiverAt(peer),
       senderOf: (instance) =>
         this.#directory.knownSender(instance) ?? this.#layers.run(() => this.#findSender(instance)),
       peers: ({ id }) => this.#directory.peersOf(id),

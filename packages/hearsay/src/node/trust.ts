@@ -47,7 +47,10 @@ export interface TrustOwner {
   warn(warning: NodeWarning): void
 }
 
-/** Returns the instance id that a member uses in strict mode, given a random one. No other name can claim it. */
+/**
+ * Returns the instance id that a member uses in strict mode, given a random one. One other name in a million can claim it
+ * too, so it only makes clashes rare: what a member may do follows from its name.
+ */
 export function bindInstance(name: string, random: number): number {
   return (hashText(name) >>> 12) * INSTANCE_RANGE + (random % INSTANCE_RANGE || 1)
 }

@@ -5,6 +5,7 @@ import type { PeerId } from '../core/env.ts'
 import type { RuntimeEvent } from '../core/event.ts'
 import type { Message } from '../core/message.ts'
 import { isEnvelope } from '../core/protocol.ts'
+import type { Signer } from '../core/signatures.ts'
 import { WireError } from '../core/wire-error.ts'
 import type { Socket, SocketListener } from '../host/network.ts'
 import { type Alive, SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
@@ -87,7 +88,7 @@ export class ConnectionPool implements SessionPool {
   send(to: PeerId, instance: number | undefined, outgoing: Outgoing): void {
     const { message } = outgoing
     let session = this.#sessions.get(to)
-    if (session !== undefined && this.#isImpostor(to, session.name)) {
+    if (session !== undefined && this.isImpostor(to, session.signer)) {
       session.close('ERR_NOT_A_MEMBER', ADDRESS_IN_USE)
       session = undefined
     }
@@ -124,7 +125,7 @@ export class ConnectionPool implements SessionPool {
   /** Takes over an inbound socket whose first chunk starts with the connection marker. */
   accept(tcp: Socket, host: string, chunk: Uint8Array): SocketListener {
     const resumption = readResumption(chunk)
-    return resumption === undefined ? this.#accept(host).useTcp(() => tcp) : this.router.resume(tcp, resumption)
+    return resumption === undefined ? this.#accept(host).useTcp(() => tcp) : this.router.resume(tcp, host, resumption)
   }
 
   #accept(host: string): ResumableSocket {
@@ -186,6 +187,11 @@ export class ConnectionPool implements SessionPool {
       record?.tag === SWIM_TAGS.alive ? (sender?.signer.instance ?? directory.instanceIn(record)) : undefined
     if (record === undefined || instance === undefined) throw new WireError('ERR_BAD_STREAM', 'invalid hello')
     return { expected, token, record, instance }
+  }
+
+  /** Returns whether a peer with an authentic name uses the address of another live member. */
+  isImpostor(peer: PeerId, signer: Signer | undefined): boolean {
+    return signer !== undefined && signer.name !== (this.context.directory.liveNameAt(peer) ?? signer.name)
   }
 
   emit(event: RuntimeEvent): void {
@@ -271,30 +277,30 @@ export class ConnectionPool implements SessionPool {
 
   #onInboundHello(connection: Connection, { expected, token, record, instance }: Hello): void {
     const { directory, listener } = this.context
-    const { peer } = record
+    const [{ peer }, signer] = [record, connection.sender?.signer]
     // the dialer learns from this node's hello that it has reached another instance, and closes the connection
     if (expected !== 0 && expected !== directory.instance) return connection.refuse(this.encodeHello(0))
     if (instance === directory.instance) return connection.destroy('this node dialed itself')
     if (this.#inbound >= MAX_INBOUND) return this.#refuse(connection, `${MAX_INBOUND} inbound connections are open`)
     if (!this.context.guard.filterPacket(peer, record)) return connection.destroy('the peer is in another cluster')
     if (expected !== 0) listener.onMessage(peer, record, connection.sender)
-    if (this.#isImpostor(peer, connection.sender?.signer.name)) return connection.destroy(ADDRESS_IN_USE)
+    if (this.isImpostor(peer, signer)) return connection.destroy(ADDRESS_IN_USE)
     if (!this.#removePending(connection)) return // the listener has closed the node
     const previous = this.#sessions.get(peer)
-    if (previous !== undefined && previous.instance !== 0 && previous.instance !== instance)
+    if (previous?.isWith(instance, signer) === false)
       previous.close('ERR_NOT_A_MEMBER', 'another instance is running at this address')
+    // a hello can name any address, so one member could otherwise use up the inbound connections
+    for (const other of signer === undefined ? [] : this.#sessions.values())
+      if (other.signer?.name === signer?.name && other.peer !== peer && !other.isMember)
+        other.close('ERR_NOT_A_MEMBER', 'the member has another address now')
     const session = this.#sessions.get(peer) ?? this.#open(peer, instance)
     session.instance = instance
+    session.signer = signer
     session.isMember ||= directory.instanceAt(peer) === instance
     this.#inbound++
     this.context.unauthenticated.trust(connection.remoteHost)
     this.router.identify(connection.socket, peer, token)
     session.adopt(connection)
-  }
-
-  /** Returns whether a peer with an authentic name uses the address of another live member. */
-  #isImpostor(peer: PeerId, name: string | undefined): boolean {
-    return name !== undefined && name !== (this.context.directory.liveNameAt(peer) ?? name)
   }
 
   #refuse(connection: Connection, reason: string): void {

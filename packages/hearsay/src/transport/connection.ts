@@ -378,6 +378,7 @@ export class Connection implements ResumableListener {
 
   #endHandshake(handshake: Handshake | undefined): void {
     if (handshake !== undefined && this.#context.signer !== undefined) this.#binding = toHex(handshake.hash)
+    if (handshake !== undefined) this.socket.secret = handshake.hash.slice()
     this.#cipher = handshake?.split()
     this.#handshake = undefined
     this.state = 'hello'

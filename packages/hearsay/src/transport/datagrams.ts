@@ -3,6 +3,7 @@ import { VarintReader } from '../base/varint.ts'
 import type { PeerId } from '../core/env.ts'
 import type { Sink } from '../core/fields.ts'
 import type { Envelope, Protocol } from '../core/protocol.ts'
+import type { Signer } from '../core/signatures.ts'
 import { WireError } from '../core/wire-error.ts'
 import type { TransportContext } from './context.ts'
 import { maxMessageBytes, type Outgoing, writeUint } from './frames.ts'
@@ -13,6 +14,8 @@ const NUMBER_BYTES = 6
 const HEADER_BYTES = 3 * NUMBER_BYTES
 /** The bytes that a datagram adds to an envelope: the checksum, the type byte and the header. */
 export const DATAGRAM_OVERHEAD: number = 5 + 1 + HEADER_BYTES
+/** In place of a protocol id: a memberlist packet follows. */
+const PACKET_ID = 0
 /** A datagram can arrive before the news that its sender has joined. It is retried after these delays. */
 const RETRY_DELAYS_MS = [10, 100, 1000, 1000, 3000]
 const MAX_HELD = 256
@@ -22,6 +25,9 @@ const WINDOW = 1024
 const MAX_STEP = 16 * WINDOW
 const MAX_OUTLIERS = 64
 
+/** A sender's instance id, and in strict mode its name too. */
+type SenderKey = number | string
+
 /**
  * Rejects datagrams whose counter has been seen before. Most senders cost one number, their highest counter. Only recent
  * senders also have a bitmap, which lets their datagrams arrive out of order. Outliers are remembered one by one, so that
@@ -29,16 +35,16 @@ const MAX_OUTLIERS = 64
  */
 export class ReplayFilter {
   /** Entries outlive a member's failure, because the same instance can come back. */
-  readonly #highest = new BoundedMap<number, number>(16_384)
-  readonly #bitmaps = new BoundedMap<number, Int32Array>(64)
-  readonly #outliers = new BoundedMap<number, { readonly sender: number; readonly counters: Set<number> }>(1024)
+  readonly #highest = new BoundedMap<SenderKey, number>(16_384)
+  readonly #bitmaps = new BoundedMap<SenderKey, Int32Array>(64)
+  readonly #outliers = new BoundedMap<SenderKey, { readonly sender: SenderKey; readonly counters: Set<number> }>(1024)
 
-  isFresh(sender: number, counter: number): boolean {
+  isFresh(sender: SenderKey, counter: number): boolean {
     return this.#outliers.get(sender)?.counters.has(counter) !== true && this.#isFreshInWindow(sender, counter)
   }
 
   /** Records a counter that is fresh. */
-  add(sender: number, counter: number): void {
+  add(sender: SenderKey, counter: number): void {
     if (counter - (this.#highest.get(sender) ?? 0) <= MAX_STEP) return this.#addToWindow(sender, counter)
     const outliers = this.#outliers.get(sender) ?? { sender, counters: new Set() }
     const evicted = this.#outliers.set(sender, outliers)
@@ -49,14 +55,14 @@ export class ReplayFilter {
     this.#addToWindow(sender, lowest)
   }
 
-  #isFreshInWindow(sender: number, counter: number): boolean {
+  #isFreshInWindow(sender: SenderKey, counter: number): boolean {
     const highest = this.#highest.get(sender)
     if (highest === undefined || counter > highest) return true
     const word = this.#bitmaps.get(sender)?.[wordOf(counter)] ?? -1
     return highest - counter < WINDOW && (word & bitOf(counter)) === 0
   }
 
-  #addToWindow(sender: number, counter: number): void {
+  #addToWindow(sender: SenderKey, counter: number): void {
     if (!this.#isFreshInWindow(sender, counter)) return
     const highest = this.#highest.get(sender)
     let bitmap = this.#bitmaps.get(sender)
@@ -76,67 +82,102 @@ export class ReplayFilter {
 
 interface Received {
   readonly sender: number
+  readonly signer: Signer | undefined
   readonly counter: number
   readonly protocol: Protocol
   readonly reader: VarintReader
   retries: number
 }
 
-/** Envelopes in datagrams. Each is bound to its sender, its receiver and a counter, so a recording is of no use. */
+type Deliver = (from: PeerId, protocol: Protocol, reader: VarintReader, signer: Signer | undefined) => void
+
+/** An encoded memberlist packet from a native datagram. */
+export interface BoundPacket {
+  readonly bytes: Uint8Array
+  /** Set if the datagram has arrived before, or was meant for another instance. */
+  readonly dropCode: 'ERR_REPLAYED' | 'ERR_WRONG_RECEIVER' | undefined
+}
+
+/** Envelopes and packets in datagrams. Each is bound to its sender, its receiver and a counter, so a recording is of no use. */
 export class NativeDatagrams {
   readonly #context: TransportContext
-  readonly #deliver: (from: PeerId, protocol: Protocol, reader: VarintReader) => void
+  readonly #deliver: Deliver
   readonly #replays = new ReplayFilter()
+  /** Packets also come from instances that are not members, which must not displace the entries of members. */
+  readonly #packetReplays = new ReplayFilter()
   /** The last counter sent to each recent receiver. Any other continues from `#sent`, which no counter exceeds. */
   readonly #counters = new BoundedMap<number, number>(64)
   #sent = 0
   #held = 0
 
-  constructor(context: TransportContext, deliver: (from: PeerId, protocol: Protocol, reader: VarintReader) => void) {
+  constructor(context: TransportContext, deliver: Deliver) {
     this.#context = context
     this.#deliver = deliver
   }
 
   /** Writes the header and an encoded envelope. */
   write(sink: Sink, receiver: number, { message, bytes, size }: Outgoing): void {
+    this.#writeHeader(sink, receiver, (message as Envelope).protocol.id)
+    sink.raw(bytes.subarray(bytes.length - size))
+  }
+
+  /** Writes the header and an encoded memberlist packet. */
+  writePacket(sink: Sink, receiver: number, bytes: Uint8Array): void {
+    this.#writeHeader(sink, receiver, PACKET_ID)
+    sink.raw(bytes)
+  }
+
+  #writeHeader(sink: Sink, receiver: number, id: number): void {
     const counter = (this.#counters.get(receiver) ?? this.#sent) + 1
     this.#counters.set(receiver, counter)
     this.#sent++
     writeNumber(sink, this.#context.directory.instance)
     writeNumber(sink, receiver)
     writeNumber(sink, counter)
-    writeUint(sink, (message as Envelope).protocol.id)
-    sink.raw(bytes.subarray(bytes.length - size))
+    writeUint(sink, id)
   }
 
   /**
-   * Passes a datagram on, once its sender is a live member.
-   * @param signer - In strict mode, the instance that has signed it.
+   * Passes an envelope on, once its sender is a live member, or returns a packet.
+   * @param signer - In strict mode, the member that has signed the datagram.
    * @throws WireError if it is malformed
    */
-  read(bytes: Uint8Array, signer?: number): void {
+  read(bytes: Uint8Array, signer?: Signer): BoundPacket | undefined {
     const { directory, protocols, drops } = this.#context
     const reader = new VarintReader(bytes, HEADER_BYTES)
     const id = reader.next()
     if (Number.isNaN(id)) throw new WireError('ERR_TRUNCATED', 'the message is truncated')
-    if (readNumber(bytes, NUMBER_BYTES) !== directory.instance) return drops.count('ERR_WRONG_RECEIVER')
+    const [sender, counter] = [readNumber(bytes, 0), readNumber(bytes, 2 * NUMBER_BYTES)]
+    if (sender !== (signer?.instance ?? sender))
+      throw new WireError('ERR_BAD_SIGNATURE', 'another member has signed it')
+    if (readNumber(bytes, NUMBER_BYTES) !== directory.instance) {
+      if (id === PACKET_ID) return { bytes: reader.rest(), dropCode: 'ERR_WRONG_RECEIVER' }
+      drops.count('ERR_WRONG_RECEIVER')
+      return undefined
+    }
+    if (id === PACKET_ID) {
+      const key = keyOf(sender, signer)
+      const isFresh = this.#packetReplays.isFresh(key, counter)
+      if (isFresh) this.#packetReplays.add(key, counter)
+      return { bytes: reader.rest(), dropCode: isFresh ? undefined : 'ERR_REPLAYED' }
+    }
     const protocol = protocols.get(id)
     if (protocol === undefined) throw new WireError('ERR_UNKNOWN_MESSAGE', `protocol ${id} is not mounted on this node`)
     if (bytes.length - reader.at > maxMessageBytes(protocol))
       throw new WireError('ERR_TOO_LARGE', `the message exceeds the limit of protocol "${protocol.name}"`)
-    const sender = readNumber(bytes, 0)
-    if (sender !== (signer ?? sender)) throw new WireError('ERR_BAD_SIGNATURE', 'another member has signed it')
-    this.#accept({ sender, counter: readNumber(bytes, 2 * NUMBER_BYTES), protocol, reader, retries: 0 })
+    this.#accept({ sender, signer, counter, protocol, reader, retries: 0 })
+    return undefined
   }
 
   #accept(received: Received): void {
     const { directory, drops } = this.#context
-    const { sender, counter, protocol, reader } = received
-    if (!this.#replays.isFresh(sender, counter)) return drops.count('ERR_REPLAYED')
+    const { sender, signer, counter, protocol, reader } = received
+    const key = keyOf(sender, signer)
+    if (!this.#replays.isFresh(key, counter)) return drops.count('ERR_REPLAYED')
     const from = directory.senderOf(sender)
     if (from === undefined) return this.#hold(received)
-    this.#replays.add(sender, counter)
-    if (directory.speaks(from, protocol)) this.#deliver(from, protocol, reader)
+    this.#replays.add(key, counter)
+    if (directory.speaks(from, protocol)) this.#deliver(from, protocol, reader, signer)
     else drops.count(directory.isExcluded?.(from) ? 'ERR_MEMBER_QUARANTINED' : 'ERR_PROTOCOL_MISMATCH')
   }
 
@@ -151,6 +192,10 @@ export class NativeDatagrams {
       loop.run()
     })
   }
+}
+
+function keyOf(instance: number, signer: Signer | undefined): SenderKey {
+  return signer === undefined ? instance : `${instance} ${signer.name}`
 }
 
 function wordOf(counter: number): number {

@@ -38,6 +38,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   ERR_TABLE_FULL: 'A sender is flooding the cluster with names, events or probes. Find it, and stop it.',
   ERR_UNPROVEN_MEMBERS: 'A sender is announcing members that do not answer. Find it, and stop it.',
   ERR_BAD_RELAY: FLAPPING,
+  ERR_WRONG_SENDER: 'A member poses as another one. The warnings name it: revoke it.',
   ERR_REPLAYED: 'The network duplicates datagrams, or recorded traffic is being replayed. The copies have no effect.',
 }
 

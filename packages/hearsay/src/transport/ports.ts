@@ -51,6 +51,8 @@ export interface Directory {
   nameAt(peer: PeerId): string | undefined
   /** Returns the instance id of the live hearsay member at an address. */
   instanceAt(peer: PeerId): number | undefined
+  /** Returns the id of the latest instance at an address, live or not, if it speaks the transport's own protocol. */
+  receiverAt(peer: PeerId): number | undefined
   /** Returns the name of the live hearsay member at an address. */
   liveNameAt(peer: PeerId): string | undefined
   /**

@@ -3,6 +3,7 @@ import type { PeerId } from '../core/env.ts'
 import type { Host } from '../host/host.ts'
 import type { Socket, SocketError, SocketListener } from '../host/network.ts'
 import {
+  isAuthentic,
   MAX_SEGMENT_BYTES,
   RESUMPTION_BYTES,
   readResumption,
@@ -24,6 +25,8 @@ const STALL_MS = { dial: 250, direct: 1750, tunnel: 1000 }
 const FAILURE_DELAY_MS = { refused: 250, other: 1000 }
 /** The limit on a tunnel's unacknowledged bytes, and thereby on what one connection costs a relay per direction. */
 const MAX_WINDOW_BYTES = 256 * 1024
+/** The limit on the segments that wait while the socket is paused. Each costs memory, however small it is. */
+const MAX_INBOX_SEGMENTS = 4096
 /** More than TCP's buffers hold. A connection whose peer acknowledges too little can no longer move. */
 const MAX_RETAINED_BYTES = 16 * 2 ** 20
 
@@ -59,6 +62,8 @@ export interface SocketRouter {
 export class ResumableSocket implements Socket {
   /** The random id that both ends know, or 0 if the peer cannot use tunnels. */
   token = 0
+  /** The hash of the connection's handshake, which depends on the cluster key. Empty without a key. */
+  secret: Uint8Array = NO_BYTES
   peer: PeerId | undefined
   /** Undefined while the socket uses TCP. */
   route: Route | undefined
@@ -154,7 +159,7 @@ export class ResumableSocket implements Socket {
     this.#isResuming = true
     this.#progressAt = this.#router.host.now()
     this.expectAck()
-    tcp.write(writeResumption({ token: this.token, epoch, offset: this.#acked, ack: this.#read }))
+    tcp.write(writeResumption({ token: this.token, epoch, offset: this.#acked, ack: this.#read }, this.secret))
     while (this.#unsent.length > 0) this.#inFlight.push(this.#unsent.shift() as Uint8Array)
     for (const chunk of this.#inFlight) tcp.write(chunk)
     if (this.#isEnded) tcp.end()
@@ -248,7 +253,8 @@ export class ResumableSocket implements Socket {
       this.#epoch = epoch
       this.#useRoute(route.toReversed())
     }
-    const hasRoom = !this.#isPaused || this.#received - this.#read < MAX_WINDOW_BYTES
+    const isFull = this.#received - this.#read >= MAX_WINDOW_BYTES || this.#inbox.length >= MAX_INBOX_SEGMENTS
+    const hasRoom = !this.#isPaused || !isFull
     if (offset <= this.#received && hasRoom && !this.#hasPeerEnded) {
       const fresh = bytes.slice(this.#received - offset)
       if (fresh.length > 0) this.#inbox.push(fresh)
@@ -326,7 +332,8 @@ export class ResumableSocket implements Socket {
 
   #onResumed(chunk: Uint8Array): void {
     const header = readResumption(chunk)
-    if (header === undefined || header.offset > this.#received) return this.#close(NOT_RESUMED)
+    if (header === undefined || !isAuthentic(header, this.secret) || header.offset > this.#received)
+      return this.#close(NOT_RESUMED)
     this.#isResuming = false
     this.#failure = undefined
     this.#repeatedBytes = this.#received - header.offset

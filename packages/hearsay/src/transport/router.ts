@@ -2,11 +2,12 @@ import { BoundedMap } from '../base/bounded-map.ts'
 import { sampleItems } from '../base/rng.ts'
 import type { PeerId } from '../core/env.ts'
 import type { Socket, SocketListener } from '../host/network.ts'
-import type { TransportContext } from './context.ts'
+import { reportEviction, type TransportContext } from './context.ts'
 import { dial } from './dial.ts'
 import type { Finding } from './ports.ts'
 import { type ResumableListener, ResumableSocket, type SocketRouter } from './resumable-socket.ts'
 import {
+  isAuthentic,
   MAX_ROUTE_LENGTH,
   type Resumption,
   type Route,
@@ -122,12 +123,16 @@ export class Router implements SocketRouter {
   }
 
   /** Handles a TCP socket with which the peer returns to the direct path. Returns the socket's listener. */
-  resume(tcp: Socket, { token, epoch }: Resumption): SocketListener {
-    const socket = this.#sockets.get(token)
-    const listener = socket?.moveToTcp(tcp, epoch)
-    if (socket !== undefined && listener !== undefined) this.#endSearch(socket)
-    else if (socket === undefined) tcp.destroy()
-    else this.host.schedule(CHECK_INTERVAL_MS, () => tcp.destroy()) // the peer is about to follow this end's choice
+  resume(tcp: Socket, host: string, resumption: Resumption): SocketListener {
+    const socket = this.#sockets.get(resumption.token)
+    if (socket === undefined || !isAuthentic(resumption, socket.secret)) {
+      if (socket !== undefined) this.#context.drops.warn('ERR_BAD_CONNECTION', 'refused a forged resumption', host)
+      tcp.destroy()
+      return IGNORE
+    }
+    const listener = socket.moveToTcp(tcp, resumption.epoch)
+    if (listener === undefined) this.#closeLater(tcp, host)
+    else this.#endSearch(socket)
     return listener ?? IGNORE
   }
 
@@ -173,6 +178,19 @@ export class Router implements SocketRouter {
     this.#sockets.delete(socket.token)
     this.#watched.delete(socket)
     this.#endSearch(socket)
+  }
+
+  /** The peer is about to follow this end's choice, unless the socket carries a recording. */
+  #closeLater(tcp: Socket, host: string): void {
+    const { unauthenticated } = this.#context
+    const slot = unauthenticated.add(host, (reason) => {
+      reportEviction(this.#context, host, reason)
+      tcp.destroy()
+    })
+    this.host.schedule(CHECK_INTERVAL_MS, () => {
+      unauthenticated.release(slot)
+      tcp.destroy()
+    })
   }
 
   #receive(from: PeerId, message: TunnelMessage): void {

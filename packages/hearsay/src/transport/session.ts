@@ -4,6 +4,7 @@ import type { PeerId } from '../core/env.ts'
 import type { RuntimeEvent } from '../core/event.ts'
 import type { Message } from '../core/message.ts'
 import type { Protocol } from '../core/protocol.ts'
+import type { Signer } from '../core/signatures.ts'
 import type { Steps } from '../core/steps.ts'
 import { WireError } from '../core/wire-error.ts'
 import type { Alive } from '../protocols/membership/swim/messages.ts'
@@ -48,7 +49,7 @@ export interface PoolListener {
   /** Handles an encoded memberlist packet. */
   onPacket(from: PeerId, bytes: Uint8Array, sender: Sender | undefined): void
   /** Handles an encoded message of a protocol that `from` speaks. */
-  onEnvelope(from: PeerId, protocol: Protocol, reader: VarintReader): Steps | undefined
+  onEnvelope(from: PeerId, protocol: Protocol, reader: VarintReader, signer: Signer | undefined): Steps | undefined
   /** May be called from inside `send` and `disconnect`. */
   onEvent(event: RuntimeEvent): void
 }
@@ -61,6 +62,7 @@ export interface SessionPool {
   readonly router: Router
   encodeHello(expected: number, token?: number): Uint8Array
   decodeHello(connection: Connection, bytes: Uint8Array): Hello
+  isImpostor(peer: PeerId, signer: Signer | undefined): boolean
   emit(event: RuntimeEvent): void
   flushSoon(session: Session, isUrgent: boolean): void
   onUnsent(to: PeerId, messages: readonly Message[], code: string, failure: Failure | undefined): void
@@ -81,6 +83,8 @@ export class Session implements ConnectionListener, Recipient {
   instance: number
   /** Whether the instance has been seen as the live member at this address. */
   isMember = false
+  /** In strict mode, who has signed the hellos of all of its connections. */
+  signer: Signer | undefined
   readonly #pool: SessionPool
   /** Oldest first. */
   #connections: readonly Connection[] = []
@@ -118,11 +122,6 @@ export class Session implements ConnectionListener, Recipient {
     this.instance = instance
   }
 
-  /** In strict mode, the name of the member at the other end of the open connection. */
-  get name(): string | undefined {
-    return this.#current?.sender?.signer.name
-  }
-
   get isOpen(): boolean {
     return this.#current !== undefined
   }
@@ -130,6 +129,11 @@ export class Session implements ConnectionListener, Recipient {
   /** The route of the newest connection, unless that is direct. */
   get route(): Route | undefined {
     return (this.#current ?? this.#connections.at(-1))?.socket.route
+  }
+
+  /** Returns whether a connection's other end may be the one that the session has had so far. */
+  isWith(instance: number, signer: Signer | undefined): boolean {
+    return (this.instance === 0 || instance === this.instance) && signer?.name === (this.signer ?? signer)?.name
   }
 
   /** Queues a message, and dials if necessary. Returns false if its queue is full. */
@@ -261,9 +265,11 @@ export class Session implements ConnectionListener, Recipient {
 
   onHello(connection: Connection, bytes: Uint8Array): void {
     const hello = this.#pool.decodeHello(connection, bytes)
-    if (this.instance !== 0 && hello.instance !== this.instance)
+    const signer = connection.sender?.signer
+    if (!this.isWith(hello.instance, signer) || this.#pool.isImpostor(this.peer, signer))
       return connection.destroy('another instance is running at this address')
     this.instance = hello.instance
+    this.signer = signer
     connection.socket.expectAck(0)
     this.#mustPong = true // the acceptor waits for a first record, even if nothing is queued
     this.#use(connection)
@@ -360,7 +366,7 @@ export class Session implements ConnectionListener, Recipient {
     const { directory, drops } = this.#pool.context
     this.#hoardingTicks = 0
     if (directory.speaks(this.#sender, protocol) || (this.#isClosed && !directory.isExcluded?.(this.#sender)))
-      return this.#pool.listener.onEnvelope(this.#sender, protocol, reader)
+      return this.#pool.listener.onEnvelope(this.#sender, protocol, reader, this.signer)
     drops.count(directory.isExcluded?.(this.#sender) ? 'ERR_MEMBER_QUARANTINED' : 'ERR_PROTOCOL_MISMATCH')
     return undefined
   }

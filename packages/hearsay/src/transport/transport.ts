@@ -14,7 +14,7 @@ import { WIRE_IDS } from '../codec/memberlist/message-ids.ts'
 import { SERF_IDS } from '../codec/serf/bodies.ts'
 import type { Channel, PeerId } from '../core/env.ts'
 import type { RuntimeEvent } from '../core/event.ts'
-import { type Message, PACKET, type Packet, packet } from '../core/message.ts'
+import { type Message, PACKET, type Packet, packet, partsOf } from '../core/message.ts'
 import {
   type Envelope,
   envelope,
@@ -24,16 +24,17 @@ import {
   writeEnvelope,
   writeMessage,
 } from '../core/protocol.ts'
+import type { Signer } from '../core/signatures.ts'
 import type { Steps } from '../core/steps.ts'
 import type { Network } from '../host/network.ts'
 import { SERF_TAGS } from '../protocols/membership/serf/messages.ts'
 import { PART_OVERHEAD } from '../protocols/membership/swim/gossiper.ts'
-import { type Ping, SWIM_TAGS, type UserData } from '../protocols/membership/swim/messages.ts'
+import { type Dead, type Ping, type Suspect, SWIM_TAGS, type UserData } from '../protocols/membership/swim/messages.ts'
 import { ClusterGuard } from './cluster-guard.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import type { TrafficCounters, TransportContext } from './context.ts'
 import { DatagramQueues } from './datagram-queues.ts'
-import { DATAGRAM_OVERHEAD, NativeDatagrams } from './datagrams.ts'
+import { type BoundPacket, DATAGRAM_OVERHEAD, NativeDatagrams } from './datagrams.ts'
 import { DropLog } from './drop-log.ts'
 import { CLASSES, maxMessageBytes, type Outgoing, PACKET_QUEUE, queueOf, WINDOW_BYTES } from './frames.ts'
 import { Keyring } from './keyring.ts'
@@ -78,6 +79,15 @@ const LOW_PRIORITY: ReadonlySet<number> = new Set([
   SERF_TAGS.query,
   SERF_TAGS.queryResponse,
   SERF_TAGS.relay,
+])
+
+/**
+ * The messages that a restarted node needs although they were meant for its predecessor. With a key, a packet that has any
+ * other message is bound to the instance that it is for, so that it cannot be replayed.
+ */
+const REPEATABLE: ReadonlySet<number> = new Set([
+  ...[SWIM_TAGS.ping, SWIM_TAGS.indirectPing, SWIM_TAGS.ack, SWIM_TAGS.nack],
+  ...[SWIM_TAGS.alive, SERF_TAGS.joinIntent],
 ])
 
 /** In strict mode, the largest envelope and the most parts of a packet whose signatures are checked in one step. */
@@ -160,12 +170,12 @@ export class NodeTransport {
     this.#pathMtu = new PathMtu(context)
     this.#sent = new MessageCounts(protocols)
     this.#received = new MessageCounts(protocols)
-    this.#datagrams = new NativeDatagrams(context, (from, protocol, reader) =>
-      this.#onEnvelope(from, protocol, reader, 'datagram'),
+    this.#datagrams = new NativeDatagrams(context, (from, protocol, reader, sender) =>
+      this.#onEnvelope(from, protocol, reader, 'datagram', sender),
     )
     this.#pool = new ConnectionPool(context, this.#connectionCodec, {
       onPacket: (from, bytes, sender) => this.#admitPacket(from, bytes, 'connection', sender),
-      onEnvelope: (from, protocol, reader) => this.#onEnvelope(from, protocol, reader, 'connection'),
+      onEnvelope: (from, protocol, reader, sender) => this.#onEnvelope(from, protocol, reader, 'connection', sender),
       onEvent: (event) => this.#emitLater(event),
       send: (to, message, needsConnection) =>
         this.#sendEnvelope(to, envelope(TUNNEL_PROTOCOL, message), needsConnection || !network.hasDatagrams),
@@ -364,7 +374,7 @@ export class NodeTransport {
     const cipher = this.#cipherFor(to)
     if (paddedBytes !== undefined)
       return this.#sendDatagram(to, this.#datagramCodec.encodePadded(message, paddedBytes, cipher))
-    const bytes = this.#datagramCodec.encode(this.#context.guard.stampPacket(message), cipher)
+    const bytes = this.#encodePacket(to, this.#context.guard.stampPacket(message), cipher)
     if (this.#fitsPath(to, bytes.length)) return this.#sendDatagram(to, bytes)
     const { parts = [], allowsChecksum = false } = message.tag === PACKET ? (message as Packet) : {}
     if (parts.length > 1) {
@@ -372,6 +382,14 @@ export class NodeTransport {
         this.#sendPacket(to, packet(half, allowsChecksum))
     } else if (this.#context.directory.instanceAt(to) === undefined) this.#sendDatagram(to, bytes)
     else this.#sendPacketOverConnection(to, message)
+  }
+
+  #encodePacket(to: PeerId, message: Message, cipher: WireCipher | undefined): Uint8Array {
+    const receiver = cipher && this.#context.directory.receiverAt(to)
+    if (receiver === undefined || partsOf(message).every(isRepeatable))
+      return this.#datagramCodec.encode(message, cipher)
+    const bytes = this.#connectionCodec.encodeView(packet(partsOf(message)))
+    return this.#datagramCodec.encodeNative((sink) => this.#datagrams.writePacket(sink, receiver, bytes), cipher)
   }
 
   #fitsPath(to: PeerId, bytes: number): boolean {
@@ -408,8 +426,24 @@ export class NodeTransport {
     return (cipher && signer?.wrap(cipher, 'datagram', peer)) ?? cipher
   }
 
-  readonly #readNative = (bytes: Uint8Array): undefined => {
-    this.#datagrams.read(bytes, this.#context.signer?.lastSender?.signer.instance)
+  readonly #readNative = (bytes: Uint8Array): BoundPacket | undefined =>
+    this.#datagrams.read(bytes, this.#context.signer?.lastSender?.signer)
+
+  #decodeBound({ bytes, dropCode }: BoundPacket): Message | undefined {
+    if (dropCode !== undefined) this.#context.drops.count(dropCode)
+    if (dropCode === 'ERR_REPLAYED') return undefined
+    const message = this.#connectionCodec.decode(bytes)
+    if (dropCode === undefined) return message
+    return packet(partsOf(message).filter((part) => isRepeatable(part) || this.#accusesThisNode(part)))
+  }
+
+  /** A restarted node must outrank what the others believe of its predecessor. All that it does is refute. */
+  #accusesThisNode(part: Message): boolean {
+    const content = part.tag === SWIM_TAGS.userData ? detachSignature((part as UserData).payload)?.content : undefined
+    const isSigned = content?.[0] === WIRE_IDS.suspect || content?.[0] === WIRE_IDS.dead
+    const { tag, node } = (isSigned ? this.#connectionCodec.decode(content) : part) as Suspect | Dead
+    const isAccusation = tag === SWIM_TAGS.suspect || tag === SWIM_TAGS.dead
+    return isAccusation && node === this.#context.directory.nameAt(this.#network.self)
   }
 
   #onOwnPacket(bytes: Uint8Array): void {
@@ -429,10 +463,13 @@ export class NodeTransport {
   }
 
   #onPacket(from: PeerId, bytes: Uint8Array, channel: Channel, origin?: Sender): void {
-    const codec = channel === 'datagram' ? this.#datagramCodec : this.#connectionCodec
+    let codec = channel === 'datagram' ? this.#datagramCodec : this.#connectionCodec
     let message: Message | undefined
     try {
-      message = codec.decode(bytes, channel === 'datagram' ? this.#readNative : undefined)
+      const decoded = codec.decode(bytes, channel === 'datagram' ? this.#readNative : undefined)
+      const isBound = decoded !== undefined && 'dropCode' in decoded
+      if (isBound) codec = this.#connectionCodec
+      message = isBound ? this.#decodeBound(decoded) : decoded
     } catch (error) {
       return this.#onMalformed('a packet', error, from)
     }
@@ -440,7 +477,7 @@ export class NodeTransport {
     if (message === undefined) return
     if (codec.partError !== undefined) this.#onMalformed('part of a packet', codec.partError, from)
     const sender = channel === 'datagram' ? this.#context.signer?.lastSender : origin
-    const parts = message.tag === PACKET ? (message as Packet).parts : [message]
+    const parts = partsOf(message)
     const mustWait = (part: Message, index: number): boolean =>
       (this.#context.storm !== undefined && LOW_PRIORITY.has(tagOf(part))) ||
       (sender !== undefined && index >= MAX_AT_ONCE.parts)
@@ -454,7 +491,13 @@ export class NodeTransport {
     }
   }
 
-  #onEnvelope(from: PeerId, protocol: Protocol, reader: VarintReader, channel: Channel): Steps | undefined {
+  #onEnvelope(
+    from: PeerId,
+    protocol: Protocol,
+    reader: VarintReader,
+    channel: Channel,
+    signer: Signer | undefined,
+  ): Steps | undefined {
     const { directory, drops, listener, loop, storm } = this.#context
     const start = reader.at
     let message: Envelope
@@ -469,6 +512,11 @@ export class NodeTransport {
       return undefined
     }
     if (channel === 'connection') loop.classify(trafficClass)
+    if (signer !== undefined && !this.#speaksForItself(signer, from, message)) {
+      const problem = `dropped a ${protocol.name} message from ${signer.name}, because it speaks for another member`
+      drops.warn('ERR_WRONG_SENDER', problem, signer.name)
+      return undefined
+    }
     const isLarge = this.#needsSteps(reader.at - start)
     const steps = isLarge && channel === 'connection' ? listener.prepare?.(from, message) : undefined
     if (steps !== undefined) return this.#deliverAfter(steps, from, message)
@@ -484,6 +532,13 @@ export class NodeTransport {
       })
     }
     return undefined
+  }
+
+  /** `from` was found by an instance id, which proves nothing. The name in the signature decides. */
+  #speaksForItself(signer: Signer, from: PeerId, { protocol, message }: Envelope): boolean {
+    const { directory } = this.#context
+    const name = directory.liveNameAt(from) ?? directory.nameAt(from) // the last messages of a member that has left
+    return name === signer.name && protocol.isFirstHand?.(message, signer) !== false
   }
 
   #needsSteps(bytes: number): boolean {
@@ -531,12 +586,17 @@ export class NodeTransport {
   }
 }
 
-/** Returns the tag of a message. A signed query or response counts as a query, although its own tag is that of user data. */
+function isRepeatable(message: Message): boolean {
+  return REPEATABLE.has(tagOf(message))
+}
+
+/** Returns the tag of a message, or of what it holds if it is signed. A signed response counts as a query. */
 function tagOf(message: Message): number {
   if (message.tag !== SWIM_TAGS.userData) return message.tag
   const [type, serfType] = detachSignature((message as UserData).payload)?.content ?? []
-  const isQuery = type === WIRE_IDS.user && serfType !== SERF_IDS.join && serfType !== SERF_IDS.leave
-  return isQuery ? SERF_TAGS.query : message.tag
+  if (type === WIRE_IDS.alive) return SWIM_TAGS.alive
+  if (type !== WIRE_IDS.user || serfType === SERF_IDS.leave) return message.tag
+  return serfType === SERF_IDS.join ? SERF_TAGS.joinIntent : SERF_TAGS.query
 }
 
 function newCounters(): TrafficCounters {

@@ -1,6 +1,7 @@
 import type { PeerId } from '../core/env.ts'
 import { BYTES, FLAG, list, PEER, record, UINT } from '../core/fields.ts'
 import type { Protocol } from '../core/protocol.ts'
+import { deriveSecret } from './keyring.ts'
 
 /** The members that a message passes, from its sender to its receiver, both included. */
 export type Route = readonly PeerId[]
@@ -52,18 +53,26 @@ interface Reset {
 export type TunnelMessage = Probe | Segment | Reset
 
 /** Precedes the stream in each direction of a TCP socket to which a connection returns. */
-export type Resumption = Pick<Segment, 'token' | 'epoch' | 'offset' | 'ack'>
+export interface Resumption extends Position {
+  /** Shows that an end of the connection has written it. The other fields are not encrypted, so anybody can copy them. */
+  readonly mac: Uint8Array
+}
+type Position = Pick<Segment, 'token' | 'epoch' | 'offset' | 'ack'>
 
-/** The connection marker, a zero in place of the wire version, and four doubles. */
-export const RESUMPTION_BYTES = 34
+/** The connection marker, a zero in place of the wire version, four doubles and the MAC. */
+export const RESUMPTION_BYTES = 50
+const MAC_BYTES = 16
 const RESUMPTION_MARKER = 0x6800
 
 /** Encodes a {@link Resumption}. */
-export function writeResumption({ token, epoch, offset, ack }: Resumption): Uint8Array {
-  const view = new DataView(new ArrayBuffer(RESUMPTION_BYTES))
+export function writeResumption(position: Position, secret: Uint8Array): Uint8Array {
+  const { token, epoch, offset, ack } = position
+  const bytes = new Uint8Array(RESUMPTION_BYTES)
+  const view = new DataView(bytes.buffer)
   view.setUint16(0, RESUMPTION_MARKER)
   for (const [i, value] of [token, epoch, offset, ack].entries()) view.setFloat64(2 + 8 * i, value)
-  return new Uint8Array(view.buffer)
+  bytes.set(macOf(position, secret), RESUMPTION_BYTES - MAC_BYTES)
+  return bytes
 }
 
 /** Decodes the {@link Resumption} at the start of a socket's first chunk, if there is a valid one. */
@@ -72,7 +81,17 @@ export function readResumption(chunk: Uint8Array): Resumption | undefined {
   if (chunk.length < RESUMPTION_BYTES || view.getUint16(0) !== RESUMPTION_MARKER) return undefined
   const values = [2, 10, 18, 26].map((at) => view.getFloat64(at))
   const [token = 0, epoch = 0, offset = 0, ack = 0] = values
-  return values.every((n) => Number.isInteger(n) && n >= 0 && n < 2 ** 52) ? { token, epoch, offset, ack } : undefined
+  if (!values.every((n) => Number.isInteger(n) && n >= 0 && n < 2 ** 52)) return undefined
+  return { token, epoch, offset, ack, mac: chunk.subarray(RESUMPTION_BYTES - MAC_BYTES, RESUMPTION_BYTES) }
+}
+
+/** Returns whether a {@link Resumption} was written with a secret. It takes constant time. */
+export function isAuthentic(resumption: Resumption, secret: Uint8Array): boolean {
+  return macOf(resumption, secret).reduce((bits, byte, i) => bits | (byte ^ (resumption.mac[i] as number)), 0) === 0
+}
+
+function macOf({ token, epoch, offset, ack }: Position, secret: Uint8Array): Uint8Array {
+  return deriveSecret(secret, `hearsay resumption ${token} ${epoch} ${offset} ${ack}`).subarray(0, MAC_BYTES)
 }
 
 const route = list(PEER, MAX_ROUTE_LENGTH)

@@ -41,7 +41,8 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
       const clock = (): number => host.elapsed()
       const mounted = context.mount(INVALIDATION_PROTOCOL, (env, peers) => {
         const isReady = (): boolean => state.isReady && peers.incompatible.length === 0
-        return new Invalidations(env, { instance, peers, clock, failedTimeoutMs, isReady })
+        const isStrict = context.trust !== undefined
+        return new Invalidations(env, { instance, peers, clock, failedTimeoutMs, isReady, isStrict })
       })
       const { layer } = mounted
       /** The caches of the invalidations that are waiting for Redis. */

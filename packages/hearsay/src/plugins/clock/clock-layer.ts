@@ -29,6 +29,7 @@ const MAX_TIME_MS = 8.64e15
 /**
  * Estimates the median wall clock of the references, which are the live members whose names have the lowest hashes. Each
  * response relays the responder's readings of all references, so a reference gets no more requests than other members.
+ * In strict mode, where a relayed reading could be forged, a node asks the references themselves in turn.
  */
 export class ClockLayer implements Layer<ClockMessage> {
   /** The names of the references, by key. */
@@ -40,6 +41,7 @@ export class ClockLayer implements Layer<ClockMessage> {
   readonly #host: Pick<Host, 'wallClock' | 'elapsed'>
   readonly #options: ClockOptions
   readonly #name: string
+  readonly #isStrict: boolean
   /** The keys of the live members, by name. */
   readonly #keys = new Map<string, number>()
   readonly #readings = new Map<number, ClockReading>()
@@ -48,6 +50,7 @@ export class ClockLayer implements Layer<ClockMessage> {
   #hasJoined = false
   #isFast = false
   #fastRounds = 0
+  #turn = 0
   #timer: TimerId = 0
 
   constructor(
@@ -56,7 +59,9 @@ export class ClockLayer implements Layer<ClockMessage> {
     host: Pick<Host, 'wallClock' | 'elapsed'>,
     name: string,
     options: ClockOptions,
+    isStrict = false,
   ) {
+    this.#isStrict = isStrict
     this.#env = env
     this.#peers = peers
     this.#host = host
@@ -98,7 +103,7 @@ export class ClockLayer implements Layer<ClockMessage> {
   }
 
   onTimer(): void {
-    const peer = this.#peers.randomLive()
+    const peer = this.#isStrict ? this.#nextReference() : this.#peers.randomLive()
     if (peer !== undefined) this.request(peer)
     this.#fastRounds++
     this.#update()
@@ -109,7 +114,7 @@ export class ClockLayer implements Layer<ClockMessage> {
     if (message.tag === CLOCK_TAGS.response) return this.#onResponse(from, message)
     const receivedAt = this.#host.elapsed()
     const { takenAt: now, offsetMs } = this.read().own
-    const readings = [...this.#readings].map(([key, reading]) => ({
+    const readings = [...(this.#isStrict ? [] : this.#readings)].map(([key, reading]) => ({
       key,
       timeMs: now + reading.offsetMs,
       errorMs: errorAt(reading, now),
@@ -132,7 +137,9 @@ export class ClockLayer implements Layer<ClockMessage> {
   #onResponse(from: PeerId, { sentAt, heldMs, timeMs, readings }: ClockResponse): void {
     const now = this.read().own.takenAt
     const delayMs = now - sentAt - heldMs
-    const direct = { key: -1, timeMs, errorMs: RESOLUTION_MS, ageMs: 0 }
+    const name = this.#isStrict ? this.#peers.nameOf(from) : undefined
+    const [key = -1] = [...this.references].find(([, reference]) => reference === name) ?? []
+    const direct = { key, timeMs, errorMs: RESOLUTION_MS, ageMs: 0 }
     if (![sentAt, heldMs, delayMs].every(isInRange)) return this.#env.emit({ type: 'invalid' })
     for (const relayed of [direct, ...readings]) {
       if (![Math.abs(relayed.timeMs), relayed.errorMs, relayed.ageMs].every(isInRange)) {
@@ -147,10 +154,15 @@ export class ClockLayer implements Layer<ClockMessage> {
         readAt: sentAt - relayed.ageMs,
       }
       if (relayed === direct) this.#env.emit({ type: 'sample', peer: from, reading })
-      else if (this.references.has(relayed.key))
+      if (this.references.has(relayed.key))
         this.#readings.set(relayed.key, betterReading(this.#readings.get(relayed.key), reading))
     }
     this.#update()
+  }
+
+  #nextReference(): PeerId | undefined {
+    const peers = [...this.references.values()].flatMap((name) => this.#peers.peerOf(name) ?? [])
+    return peers[this.#turn++ % peers.length]
   }
 
   #selectReferences(): void {

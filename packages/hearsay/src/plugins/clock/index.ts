@@ -71,7 +71,7 @@ export function clock(options: Partial<ClockOptions> = {}): Plugin<ClockApi> {
       const { host, settings: node } = context
       const mounted = context.mount(
         CLOCK_PROTOCOL,
-        (env, peers) => new ClockLayer(env, peers, host, node.name, settings),
+        (env, peers) => new ClockLayer(env, peers, host, node.name, settings, context.trust !== undefined),
       )
       const onJoined = (): void => {
         if (!context.node.isClosed) context.run(() => mounted.layer.onJoined())

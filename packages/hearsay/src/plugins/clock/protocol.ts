@@ -56,5 +56,6 @@ export const CLOCK_PROTOCOL: Protocol<ClockMessage, ClockEvent> = {
       readings: list(READING, MAX_REFERENCES),
     }),
   },
+  isFirstHand: (message) => message.tag === CLOCK_TAGS.request || message.readings.length === 0,
   trafficClass: () => 'control',
 }

@@ -44,6 +44,7 @@ export class Partition {
       (env, peers) =>
         new PartitionGuard(env, peers, settings, progress, membership.addresses, {
           instance: Number.parseInt(node.instance, 16),
+          isStrict: context.trust !== undefined,
           elapsed: () => host.elapsed(),
           wallClock: () => host.wallClock(),
           liveInstances: () => new Set(peers.neighbors.map((peer) => peers.instanceOf(peer))),
@@ -110,7 +111,7 @@ export class Partition {
   /**
    * Declares that the unreachable members are permanently gone, so that the reachable members form the whole cluster.
    *
-   * Call it on one node only. If the unreachable members are still running, there can be two majorities (split brain)
+   * Call it on one node only, or in strict mode on each of them. If the unreachable members are still running, there can be two majorities (split brain)
    * until the partition heals.
    *
    * @example
@@ -180,7 +181,7 @@ function describeMinority({ members, missing }: PartitionView): Finding {
     code: 'ERR_NO_QUORUM',
     message: `this node has no majority of the ${members} voters${names}`,
     advice:
-      'repair the network; if the missing members have stopped for good, call node.partition.forgetMissing() on one node',
+      'repair the network; if the missing members have stopped for good, call node.partition.forgetMissing() on one node, or in strict mode on each',
   }
 }
 

@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
+import { MemberDirectory } from '../../node/directory.ts'
 import { forger } from '../../../../../test/support/forger.ts'
 import { maxLamportTime, MAX_TIME_STEP } from '../../base/lamport-clock.ts'
 import { encodeTags } from '../../codec/index.ts'
@@ -271,10 +272,13 @@ describe('recorded queries', () => {
     a: Awaited<ReturnType<typeof cluster>>['a'],
   ): Promise<Uint8Array[]> {
     const other = new Uint8Array(32).fill(2)
+    // as for a Serf agent, the packets are not bound to their receiver, so only their Lamport times protect
+    const unbound = vi.spyOn(MemberDirectory.prototype, 'receiverAt').mockReturnValue(undefined)
     a.forger.recorded.length = 0
     await net.settle(a.keys.install(other))
     a.query('restart-service')
     await net.advance(2000)
+    unbound.mockRestore()
     const recorded = [...a.forger.recorded]
     await net.settle(a.keys.remove(other))
     await net.advance(5000)

@@ -11,6 +11,8 @@ export type InvalidationEnv = Env<InvalidationMessage, InvalidationEvent>
 /** The invalidation layer's interface to its node. */
 export interface InvalidationNode {
   readonly instance: number
+  /** In strict mode, no member passes anything on for another, because it could forge or withhold it. */
+  readonly isStrict?: boolean
   readonly peers: Peers & { instanceOf(peer: PeerId): number | undefined; locationOf(peer: PeerId): MemberLocation }
   /** Returns a monotonic time in milliseconds that, unlike `Env.now`, advances while the node is paused. */
   readonly clock: () => number

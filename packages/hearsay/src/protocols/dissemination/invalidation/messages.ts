@@ -144,5 +144,13 @@ export const INVALIDATION_PROTOCOL: Protocol<InvalidationMessage, InvalidationEv
       detour: DETOUR,
     }),
   },
+  isFirstHand(message, { instance }) {
+    if (message.tag === INVALIDATION_TAGS.push)
+      return message.batch.publisher === instance && message.forward.length === 0
+    if (message.tag === INVALIDATION_TAGS.ack) return message.reached.length === 0
+    return (
+      message.detour === undefined && (message.tag === INVALIDATION_TAGS.report || message.coordinator === instance)
+    )
+  },
   maxMessageBytes: 262_144,
 }

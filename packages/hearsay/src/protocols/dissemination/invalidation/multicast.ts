@@ -29,6 +29,7 @@ interface Delivery {
 export class Multicast {
   readonly #env: InvalidationEnv
   readonly #peers: InvalidationNode['peers']
+  readonly #isDirect: boolean
   readonly #own = new Map<number, Delivery>()
   readonly #relayed = new Map<number, Delivery>()
   /** Starts at random, so that an ack for a previous instance matches nothing. */
@@ -36,7 +37,8 @@ export class Multicast {
   /** The copies of batches sent, and those of them that went to another region. */
   readonly counters = { sent: 0, sentToOtherRegions: 0 }
 
-  constructor(env: InvalidationEnv, { peers }: InvalidationNode) {
+  constructor(env: InvalidationEnv, { peers, isStrict = false }: InvalidationNode) {
+    this.#isDirect = isStrict
     this.#env = env
     this.#peers = peers
     this.#lastId = env.random() >>> 2
@@ -109,10 +111,11 @@ export class Multicast {
     const attempt = delivery.attempts++
     const members = [...missing]
     members.push(...members.splice(0, attempt % members.length))
-    const helper = this.#peers.sample(attempt >= 2 && attempt % 2 === 0 ? 4 : 0).find((peer) => !missing.has(peer))
+    const needsDetour = attempt >= 2 && attempt % 2 === 0
+    const helper = this.#peers.sample(needsDetour && !this.#isDirect ? 4 : 0).find((peer) => !missing.has(peer))
     const hasHelper = helper !== undefined
     if (hasHelper) members.unshift(helper)
-    const groups = isRemote || hasHelper ? 1 : Math.min(FANOUT, members.length)
+    const groups = this.#isDirect ? members.length : isRemote || hasHelper ? 1 : Math.min(FANOUT, members.length)
     const boundary = (group: number): number => Math.floor((group * members.length) / groups)
     let isLarge = false
     for (let group = 0; group < groups; group++) {
@@ -121,7 +124,7 @@ export class Multicast {
       if (group === groups - 1) isLarge = this.#env.sizeOf(push) > this.#env.packetBudget
       this.counters.sent++
       if (this.#regionOf(to) !== this.#regionOf(this.#env.self)) this.counters.sentToOtherRegions++
-      this.#env.send(to, push, 'datagram')
+      this.#env.send(to, push, needsDetour && this.#isDirect ? 'connection' : 'datagram') // which finds its own relay
     }
     const levels = delivery.parent !== undefined && members.length <= FANOUT ? 1 : 2
     const waitMs = levels * WAIT_MS.level + (isRemote ? WAIT_MS.remote : 0) + (isLarge ? WAIT_MS.connection : 0)

@@ -94,7 +94,8 @@ export class Watermark {
     const { to, report } = this.#unanswered
     const via = this.#node.peers.sample(2).find((peer) => peer !== to)
     if (!this.#node.peers.includes(to)) return
-    if (via === undefined) this.#env.send(to, report, 'datagram')
+    if (this.#node.isStrict) this.#env.send(to, report, 'connection')
+    else if (via === undefined) this.#env.send(to, report, 'datagram')
     else this.#env.send(via, { ...report, detour: { peer: to, isSecondHop: false } }, 'datagram')
   }
 
@@ -104,7 +105,7 @@ export class Watermark {
       if (this.#node.peers.includes(detour.peer))
         this.#env.send(detour.peer, { ...message, detour: { peer: from, isSecondHop: true } }, 'datagram')
     } else if (message.tag === INVALIDATION_TAGS.report) this.#onReport(from, message)
-    else this.#onReply(message)
+    else if (!this.#node.isStrict || from === this.coordinator) this.#onReply(message)
   }
 
   #onReport(from: PeerId, { id, epoch, settled, detour }: Report): void {

@@ -139,6 +139,8 @@ export const TOPIC_PROTOCOL: Protocol<TopicProtocolMessage, TopicEvent> = {
   },
   maxMessageBytes: MAX_PAYLOAD_BYTES + 128 * 1024,
   trafficClass: (message) => (queuedTopicOf(message) === undefined ? 'control' : 'messages'),
+  isFirstHand: (message, { instance }) =>
+    message.tag === TOPIC_TAGS.hello ? message.publisher === instance : message.tag !== TOPIC_TAGS.relay,
   queueKey: (message) => hashTopic(queuedTopicOf(message) ?? ''),
 }
 

@@ -13,6 +13,8 @@ export const LEASE_END_PERIODS: number = LEASE_PERIODS + MARGIN_PERIODS
 export interface LeaseHolder {
   /** The node's instance id, by which rings know it. */
   readonly instance: number
+  /** In strict mode, other members may lie about whatever they pass on. */
+  readonly isStrict?: boolean
   /** A monotonic clock that includes pauses. */
   elapsed(): number
   /** Unlike `elapsed`, it also advances while the machine is suspended. */
@@ -108,16 +110,22 @@ export class Leases implements QuorumLease {
     return true
   }
 
-  /** Stores the newer of some records. Returns whether all of them will be respected in full. */
-  merge(records: readonly LeaseRecord[]): boolean {
+  /**
+   * Stores the newer of some records. Returns whether all of them will be respected in full. In strict mode, only its
+   * holder can shorten a lease.
+   */
+  merge(records: readonly LeaseRecord[], isFromHolder = false): boolean {
     const { maxMembers, missingAfterMs } = this.#options
     const now = this.#holder.elapsed()
     let isComplete = true
     for (const { instance, round, remainingMs } of records) {
       const known = this.#known.get(instance)
       const hasRoom = known !== undefined || this.#known.size < maxMembers
-      if (hasRoom && round > (known?.round ?? 0))
-        this.#known.set(instance, { round, endsAt: now + Math.min(remainingMs, missingAfterMs) })
+      const isNewer = round > (known?.round ?? 0)
+      const endsAt = now + Math.min(remainingMs, missingAfterMs)
+      if (this.#holder.isStrict && known !== undefined && isNewer !== isFromHolder)
+        this.#known.set(instance, { round: Math.max(round, known.round), endsAt: Math.max(endsAt, known.endsAt) })
+      else if (hasRoom && isNewer) this.#known.set(instance, { round, endsAt })
       isComplete &&= hasRoom && remainingMs <= missingAfterMs
     }
     return isComplete

@@ -61,6 +61,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   readonly #links: LinkMonitor
   readonly #round: RepairRound
   readonly #leases: Leases
+  readonly #holder: LeaseHolder
+  /** In strict mode, a quorum also needs a majority of this many members: `expected`, or fewer after `removeMissing`. */
+  #minSize: number
   /** Set while this node wants a lease. */
   #leaseTimer: TimerId | undefined
   #reportedTerm = 0
@@ -99,7 +102,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#options = partitionOptions(options)
     this.#data = data
     this.#random = () => env.random()
-    this.#instanceId = randomUint48(this.#random)
+    this.#holder = holder
+    this.#minSize = this.#options.expected
+    this.#instanceId = holder.isStrict ? holder.instance : randomUint48(this.#random) // which the transport can check
     this.#table = new InstanceTable(this.#options, pins)
     this.#agreement = new ConfigurationAgreement(this.#instanceId, this.#options.expected, this.#table)
     this.#links = new LinkMonitor(this.#instanceId, this.#table, LINK_SILENCE_PERIODS * this.#options.periodMs)
@@ -169,6 +174,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
    * until they reconnect.
    */
   removeMissing(): void {
+    this.#minSize = Math.min(this.#minSize, this.#countLive(instanceIds(this.#present)))
     this.#agreement.force(randomUint48(this.#random), instanceIds(this.#present))
   }
 
@@ -203,6 +209,11 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const returned = this.#table.sweep(now)
     this.#leases.sweep()
     this.#updatePresent(now)
+    if (this.#minSize < this.#options.expected)
+      this.#minSize = Math.max(
+        this.#minSize,
+        Math.min(this.#options.expected, this.#countLive(instanceIds(this.#present))),
+      )
     this.#replaceCrashed(now)
     this.#agree(now)
     this.#updateOwnRecord()
@@ -287,14 +298,26 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   #onRenewal(peer: PeerId, { lease, isCensus, agreed }: Renewal): void {
-    if (!this.#leases.merge([lease]) || lease.remainingMs <= 0 || this.#hasLeft) return
+    if (!this.#leases.merge([lease], true) || lease.remainingMs <= 0 || this.#hasLeft) return
     if (isCensus || this.#mayBeBehind({ agreed, votes: [] }))
       this.#sendConfigurations([peer], PARTITION_TAGS.configurations, lease.round)
     else this.#env.send(peer, { tag: PARTITION_TAGS.grant, from: this.#instanceId, round: lease.round }, 'datagram')
   }
 
   #onGrant(voter: InstanceId, round: number): void {
-    this.#reportLease(this.#leases.onGrant(voter, round, (voters) => this.#agreement.isStrictMajority(voters)))
+    const isQuorum = (voters: ReadonlySet<InstanceId>): boolean =>
+      this.#agreement.isStrictMajority(voters) && this.#hasMinSize(voters)
+    this.#reportLease(this.#leases.onGrant(voter, round, isQuorum))
+  }
+
+  /** Configurations, departures and heartbeats are relayed, and so can be forged. Strict mode's member list cannot. */
+  #hasMinSize(instances: ReadonlySet<InstanceId>): boolean {
+    return !this.#holder.isStrict || 2 * this.#countLive(instances) > this.#minSize
+  }
+
+  #countLive(instances: ReadonlySet<InstanceId>): number {
+    const live = this.#holder.liveInstances()
+    return [...instances].filter((id) => id === this.#instanceId || live.has(id)).length
   }
 
   #reportLease(hasChanged: boolean): void {
@@ -415,7 +438,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const agrees = (record: InstanceRecord): boolean =>
       record.isRefused && record.agreed === agreed.number && record.instanceId >= this.#instanceId
     if (missing.length > 0 && now - this.#changedAt >= this.#options.settleMs && this.#present.every(agrees))
-      this.removeMissing()
+      this.#agreement.force(randomUint48(this.#random), present)
   }
 
   /**
@@ -444,7 +467,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   #updateView(now: number): void {
     const { agreed } = this.#agreement
     const instances = instanceIds(this.#present)
-    if (!this.#agreement.isMajority(instances)) this.#majoritySince = Number.POSITIVE_INFINITY
+    if (!this.#agreement.isMajority(instances) || !this.#hasMinSize(instances))
+      this.#majoritySince = Number.POSITIVE_INFINITY
     else if (this.#isNewAndInformed()) this.#majoritySince = Number.NEGATIVE_INFINITY
     else if (this.#majoritySince > now) this.#majoritySince = now
     if (agreed.number > 0) this.#table.onInCluster(now)

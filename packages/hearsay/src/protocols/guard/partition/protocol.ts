@@ -48,6 +48,7 @@ export const PARTITION_PROTOCOL: Protocol<PartitionMessage, PartitionGuardEvent>
     [PARTITION_TAGS.renew]: record({ agreed: UINT, lease: LEASE, isCensus: FLAG }),
     [PARTITION_TAGS.grant]: record({ from: UINT, round: UINT }),
   },
+  isFirstHand: (message, { instance }) => ('from' in message ? message.from : message.lease.instance) === instance,
   trafficClass: () => 'control',
   testsLink: ({ tag }) => tag <= PARTITION_TAGS.more, // other members pass these records on anyway
 }

@@ -61,7 +61,7 @@ interface HeldMessage {
 }
 
 /** The circumstances of a push-pull. */
-type Exchange = Pick<StateEvent, 'from' | 'join' | 'isSolicited'>
+type Exchange = Pick<StateEvent, 'from' | 'join' | 'isSolicited' | 'mayBeReplay'>
 
 interface SeenEvent {
   readonly name: string
@@ -487,17 +487,18 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   #onState(exchange: Exchange, state: SerfState): void {
-    const { from, isSolicited } = exchange
+    const { from, isSolicited, mayBeReplay } = exchange
     const join = isSolicited ? this.#joins.get(from) : undefined
     const queryTime = this.queries.clock.time
-    if (this.#witnessClock(exchange, this.#memberClock, state.ltime)) this.#mergeIntents(from, state)
+    if (this.#witnessClock(exchange, this.#memberClock, state.ltime) && !mayBeReplay) this.#mergeIntents(from, state)
     const hasQueryTime = this.#witnessClock(exchange, this.queries.clock, state.queryLtime)
     const isFirstContact = join?.isFirst === true || (exchange.join && !this.#hasMergedState)
     if (hasQueryTime && isFirstContact) this.queries.resume(state.queryLtime - 1)
     else if (this.queries.clock.time > queryTime) this.queries.noteMissed()
     const hasEventTime = this.#witnessClock(exchange, this.#eventClock, state.eventLtime)
     if (hasEventTime && join?.replay === false && !this.#isReturning(join, state)) this.#skipEvents(state.eventLtime)
-    if (hasEventTime && (join !== undefined || !this.#isAboutToSkip())) this.#recoverEvents(from, state.events)
+    if (hasEventTime && !mayBeReplay && (join !== undefined || !this.#isAboutToSkip()))
+      this.#recoverEvents(from, state.events)
     this.#sendMissedPrunes(from, state)
     this.#shareResumedClocks(state)
     if (isSolicited || hasQueryTime) this.#releaseHeld()

@@ -106,7 +106,7 @@ export class Gossiper {
    */
   sendWithPiggyback(to: PeerId, node: string | undefined, message: Message, channel?: Channel): void {
     const { env, transports } = this.#context
-    env.send(to, this.queued === 0 ? message : this.#piggyback(message, node), channel ?? transports.channelTo(to))
+    env.send(to, this.queued === 0 ? message : this.#piggyback(to, message, node), channel ?? transports.channelTo(to))
   }
 
   /** Schedules the next round: soon if a message is new, otherwise after the gossip interval. */
@@ -156,12 +156,14 @@ export class Gossiper {
     return table.state(row) === 'dead' && env.now() - table.changedAt(row) < options.gossipToTheDeadMs
   }
 
-  #piggyback(message: Message, node: string | undefined): Message {
+  /** Only members get the application's messages. A packet for any other address is not protected against replay. */
+  #piggyback(to: PeerId, message: Message, node: string | undefined): Message {
     const { env, table } = this.#context
     const parts: Message[] = [message]
-    this.#fill(parts, env.packetBudget - env.sizeOf(message))
-    if (parts.length === 1) return message
-    return packet(parts, node !== undefined && this.#supportsChecksum(table.find(node)))
+    const row = node === undefined ? NO_ROW : table.find(node)
+    const isMember = (row !== NO_ROW && table.peer(row) === to) || table.findPeer(to) !== NO_ROW
+    this.#fill(parts, env.packetBudget - env.sizeOf(message), isMember ? this.#lanes.length : 1)
+    return parts.length === 1 ? message : packet(parts, this.#supportsChecksum(row))
   }
 
   #send(row: Row, parts: readonly Message[]): void {
@@ -175,10 +177,10 @@ export class Gossiper {
     return row !== NO_ROW && this.#context.table.maxVersion(row) >= CHECKSUM_VERSION
   }
 
-  #fill(parts: Message[], budget: number): void {
+  #fill(parts: Message[], budget: number, lanes = this.#lanes.length): void {
     const limit = this.#transmitLimit()
     let remaining = budget
-    for (let i = 0; i < this.#lanes.length; i++) {
+    for (let i = 0; i < lanes; i++) {
       if (i > 0 && remaining <= MIN_REMAINING_BYTES) return
       const lane = this.#lanes[i] as BroadcastQueue
       if (lane.size > 0) remaining -= lane.take(remaining, PART_OVERHEAD, limit, parts, MAX_PARTS)

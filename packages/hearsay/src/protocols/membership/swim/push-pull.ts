@@ -2,6 +2,7 @@ import type { PeerId } from '../../../core/env.ts'
 import type { UndeliverableEvent } from '../../../core/event.ts'
 import type { Message } from '../../../core/message.ts'
 import type { RejectionCode } from '../../../core/ports.ts'
+import { sameBytes } from '../../../base/bytes.ts'
 import { randomFloat } from '../../../base/rng.ts'
 import { type SwimContext, TIMER, emit } from './context.ts'
 import { pushPullIntervalMs } from './formulas.ts'
@@ -206,13 +207,17 @@ export class PushPullExchange {
   ): string | undefined {
     const isSolicited = theirs.tag === SWIM_TAGS.pushPullReply
     this.wasAbsent ??= !theirs.members.some(({ node, state }) => node === this.#context.node && state !== 'dead')
-    const rejection = this.#mergeMembers(from, theirs.members, ours, isSolicited)
+    const { node: self, table, selfRow } = this.#context
+    // the metadata holds the instance id, so no recording from an earlier run has it
+    const mayBeReplay =
+      !isSolicited && !theirs.members.some(({ node, meta }) => node === self && sameBytes(meta, table.meta(selfRow)))
+    const rejection = this.#mergeMembers(from, theirs.members, ours, isSolicited, mayBeReplay)
     if (rejection !== undefined) {
       emit(this.#context, { type: 'incompatible', peer: from, reason: rejection })
       return rejection
     }
     if (theirs.state !== undefined) {
-      emit(this.#context, { type: 'state', from, join: theirs.join, isSolicited, state: theirs.state })
+      emit(this.#context, { type: 'state', from, join: theirs.join, isSolicited, mayBeReplay, state: theirs.state })
     }
     if (theirs.members.length > 0 && this.#context.table.live > 1) this.waiting?.onMemberList(from, theirs.waiting ?? 0)
     return undefined
@@ -224,16 +229,17 @@ export class PushPullExchange {
     theirs: readonly MemberRecord[],
     ours: readonly MemberRecord[],
     isSolicited: boolean,
+    mayBeReplay: boolean,
   ): string | undefined {
     const rejection = haveVersionsOfBase(ours, theirs) ? undefined : findIncompatible(ours, theirs)
     if (rejection !== undefined) return rejection
     for (const index of differingIndexes(theirs, ours))
-      this.#mergeMember(from, theirs[index] as MemberRecord, isSolicited)
+      this.#mergeMember(from, theirs[index] as MemberRecord, isSolicited, mayBeReplay)
     return undefined
   }
 
   /** A peer's record of a dead member counts only as a suspicion, since the member may have refuted it. */
-  #mergeMember(from: PeerId, member: MemberRecord, isSolicited: boolean): void {
+  #mergeMember(from: PeerId, member: MemberRecord, isSolicited: boolean, mayBeReplay: boolean): void {
     const { node, incarnation } = member
     if (this.#rules.isRedundant(member)) return
     const code = checkUpdate(this.#context, member, isSolicited)
@@ -241,6 +247,7 @@ export class PushPullExchange {
     if (code !== undefined) this.reject(from, code)
     else if (member.state === 'alive')
       this.#rules.onAlive({ ...member, tag: SWIM_TAGS.alive }, isSeed ? undefined : from)
+    else if (mayBeReplay && node !== this.#context.node) return
     else if (member.state === 'left') this.#rules.onDead({ tag: SWIM_TAGS.dead, incarnation, node, from: node })
     else this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from: this.#context.node })
   }

@@ -1,5 +1,6 @@
 import { BYTES, FLAG, record, TEXT, UINT } from '../../../core/fields.ts'
 import type { Protocol } from '../../../core/protocol.ts'
+import { ownerOf } from '../crdt/ownership.ts'
 import type { CrdtReplicatorEvent } from './events.ts'
 import { type CrdtReplicatorMessage, VALUES_TAGS } from './messages.ts'
 
@@ -33,6 +34,7 @@ export const VALUES_PROTOCOL: Protocol<CrdtReplicatorMessage, CrdtReplicatorEven
     }),
     [VALUES_TAGS.notOpen]: record({ name: TEXT, request: UINT }),
   },
+  isFirstHand: (message, { name }) => !('replica' in message) || ownerOf(message.replica) === name,
   maxMessageBytes: 40 * 1024 * 1024,
   trafficClass: ({ tag }) => (tag === VALUES_TAGS.summary || tag === VALUES_TAGS.delta ? 'bulk' : 'messages'),
 }
