@@ -122,8 +122,8 @@ describe('the HTTPS port', () => {
     const { agent, port } = await start(files)
     let seen = ''
     const forwarder = createTcpServer((socket) => {
-      socket.on('error', () => {}) // the agent's TLS goodbye can arrive after the client has gone
-      socket.pipe(connectTcp(port, '127.0.0.1')).pipe(socket)
+      socket.on('error', () => {}) // either side's TLS goodbye can arrive after the other has closed
+      socket.pipe(connectTcp(port, '127.0.0.1').on('error', () => {})).pipe(socket)
     })
     const attacker = createServer({ cert: readFileSync(files.cert), key: readFileSync(files.key) }, (socket) => {
       socket.on('data', (bytes: Buffer) => (seen += bytes.toString())).on('error', () => {})
