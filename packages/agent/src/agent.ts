@@ -1,6 +1,4 @@
-import { createHash } from 'node:crypto'
 import { join } from 'node:path'
-import { isUint8Array } from 'node:util/types'
 import {
   createNode,
   HearsayError,
@@ -19,6 +17,7 @@ import { AgentStores, createDataDir } from './agent-stores.ts'
 import { Acl } from './consul/acl.ts'
 import type { ConsulApi } from './consul/consul-api.ts'
 import { refusalRoutes } from './consul/refusal-routes.ts'
+import { defaultKeyring } from './default-keyring.ts'
 import { redactedSettings } from './diagnosis/process-report.ts'
 import { dnsSettings } from './dns/dns-options.ts'
 import { DnsServer } from './dns/dns-server.ts'
@@ -108,6 +107,7 @@ export class Agent implements AsyncDisposable {
     const dnsSources = { catalog: node.catalog, nodeName: node.name, remote: remoteLookup(node, options.federation) }
     this.#dns = new DnsServer(dnsSources, dnsSettings(options.dns), options.logger)
     this.#metrics = new AgentMetrics(node, this.#dns.stats, options.metricsCompat, options.logger)
+    this.#metrics.wan = wan
     this.#metrics.httpsExpiresAt = () => this.#servers.tls?.files.current.expiresAt
     this.#servers = new AgentServers(options, {
       node,
@@ -414,18 +414,6 @@ function namesByStatus(members: readonly Member[]): StatusResponse['members'] {
   return names
 }
 
-/**
- * Returns where rotated keys are saved. The name depends on the configured keys, so that configuring a new key, as after a
- * leak, takes effect instead of being overridden by the saved ones.
- */
-function defaultKeyring(dataDir: string | undefined, name: string, key: AgentOptions['key'] = []): string | undefined {
-  const keys = [key]
-    .flat()
-    .map((each: unknown) => (isUint8Array(each) ? Buffer.from(each).toString('base64') : String(each).trim()))
-  if (dataDir === undefined || keys.length === 0) return undefined
-  return join(dataDir, `${name}-${createHash('sha256').update(keys.join()).digest('hex').slice(0, 8)}`)
-}
-
 /** Cannot collide with a store, because store directories never start with a dot. */
 const SNAPSHOT_FILE = '.snapshot'
 
@@ -455,12 +443,12 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   const plugins = [...strongStorePlugins(options), storeInvitations(), kvPeers(), agentFaults()]
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
-  const { keyring = defaultKeyring(dataDir, '.keyring', options.key) } = options
   const revocations = options.strict?.revocations ?? (dataDir === undefined ? undefined : join(dataDir, '.revocations'))
   const strict = options.strict && { ...options.strict, revocations }
   const saved = await loadServices(options)
   const log = new RecentLog(logger)
-  const wan = await startWanNode(options, defaultKeyring(dataDir, '.wan-keyring', options.wan?.key), log)
+  const keyring = options.keyring ?? (await defaultKeyring(dataDir, '.keyring', options.key, log))
+  const wan = await startWanNode(options, await defaultKeyring(dataDir, '.wan-keyring', options.wan?.key, log), log)
   const node = await createNode({
     ...toNodeOptions(options, plugins, wan),
     snapshot,

@@ -59,6 +59,10 @@ export { socketShare } from './platform/file-limit.ts'
 export { HandshakeGate } from './platform/tls/handshake-gate.ts'
 export { type Slot, SocketBudget } from './transport/socket-budget.ts'
 
+// Keyring files, which the agent keeps in its data directory
+export { hashKey, readKeyHistory, readKeyringFile, writeKeyringFile } from './plugins/keys/keyring-file.ts'
+export { parseKey } from './transport/keyring.ts'
+
 // Runtime utilities
 export { fileError } from './host/file-error.ts'
 export { BoundedStream } from './node/bounded-stream.ts'

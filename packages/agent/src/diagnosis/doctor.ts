@@ -49,6 +49,8 @@ const OWN_CHECKS: Readonly<Record<string, string>> = {
   ERR_NO_SEED: 'ready',
   ERR_DISK_FULL: 'disk',
   ERR_FILE: 'disk',
+  ERR_FOREIGN_CLUSTER: 'datacenter',
+  ERR_KEY_USAGE: 'key usage',
   ERR_BAD_CERTIFICATE: 'certificates',
   ERR_STRONG_STORE: 'strong store',
 }
@@ -190,7 +192,7 @@ function checkClocks({ comparison, self }: Findings): CheckOutcome {
   return ok(`skew is at most ${maxSkewMs.toFixed(0)} ms`)
 }
 
-function checkKeys({ comparison, stats, members, seeds }: Findings): CheckOutcome {
+function checkKeys({ comparison, stats, members, seeds, wanKeys = [] }: Findings): CheckOutcome {
   const undecrypted = stats.dropped['ERR_WRONG_KEY'] ?? 0
   const isAnyMissing = members.some(({ status }) => status === 'failed') || seeds.some(({ isMember }) => !isMember)
   if (undecrypted > 0 && isAnyMissing)
@@ -210,6 +212,12 @@ function checkKeys({ comparison, stats, members, seeds }: Findings): CheckOutcom
     return warning(`keyrings differ: ${groups.join('; ')}`, 'Complete the key rotation on every member')
   }
   const [ring] = [...rings.keys()] as [string]
+  const spare = [...ring.split(' ').slice(1), ...wanKeys.slice(1).map((key) => `${key} (--wan)`)]
+  if (spare.length > 0)
+    return warning(
+      `a key rotation is unfinished: keys besides the primary key are accepted: ${list(spare)}`,
+      'Unless an offline member still needs them, remove them with "hearsay keys remove FINGERPRINT"',
+    )
   return ok(ring === 'none' ? 'none: traffic is not encrypted' : `all members use key ${ring.split(' ')[0]}`)
 }
 

@@ -32,6 +32,8 @@ export interface Findings {
   readonly stores: readonly StoreInfo[]
   /** The problems that the node and its plugins report themselves. */
   readonly reported: readonly Finding[]
+  /** The fingerprints of a gateway's keys for the WAN pool, primary key first. */
+  readonly wanKeys?: readonly string[] | undefined
   readonly histories: readonly MemberHistory[]
 }
 
@@ -40,7 +42,7 @@ const MAX_STREAMS = 32
 const STREAM_TIMEOUT_MS = 3000
 
 /** Surveys the members, tests TCP connectivity and resolves the seeds. @throws {HearsayError} `ERR_CLOSED`. */
-export async function gatherFindings(node: HearsayNode): Promise<Findings> {
+export async function gatherFindings(node: HearsayNode, wan?: HearsayNode): Promise<Findings> {
   const members = node.members()
   const others = members.filter(({ self, status }) => !self && (status === 'alive' || status === 'suspect'))
   const addresses = others.slice(0, MAX_STREAMS).map(({ address }) => address)
@@ -61,7 +63,11 @@ export async function gatherFindings(node: HearsayNode): Promise<Findings> {
     seeds,
     partition: node.partition?.view,
     stores: node.stores(),
-    reported: node.findings(),
+    reported: [
+      ...node.findings(),
+      ...(wan?.findings() ?? []).map((one) => ({ ...one, message: `WAN pool: ${one.message}` })),
+    ],
+    wanKeys: wan?.keys.ring,
     histories: node.diagnosis.knownMembers.map((name) => node.diagnosis.history(name)),
   }
 }

@@ -30,6 +30,7 @@ const SAMPLE_KEPT_MS = 900
 /** The parts of the agent that the diagnostic routes use. */
 interface DiagnosisTarget {
   readonly node: HearsayNode
+  readonly wan?: HearsayNode | undefined
   settings(): Readonly<Record<string, unknown>>
 }
 
@@ -55,7 +56,7 @@ export function addDiagnosisRoutes(http: FastifyInstance, agent: DiagnosisTarget
   http.get(
     '/v1/hearsay/doctor',
     (): Promise<DoctorResponse> =>
-      gatherFindings(node).then((findings) => ({ schema: SCHEMA, checks: diagnose(findings) })),
+      gatherFindings(node, agent.wan).then((findings) => ({ schema: SCHEMA, checks: diagnose(findings) })),
   )
   http.get('/v1/hearsay/probes', (): ProbesResponse => ({ schema: SCHEMA, members: probedMembers(node) }))
   http.get('/v1/hearsay/debug', (): DebugResponse => {

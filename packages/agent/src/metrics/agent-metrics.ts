@@ -26,6 +26,7 @@ export interface MetricsText {
 export class AgentMetrics {
   readonly requests: RequestTimer = new RequestTimer()
   httpsExpiresAt: () => number | undefined = () => undefined
+  wan: HearsayNode | undefined
   readonly #node: HearsayNode
   readonly #dns: DnsStats
   readonly #compat: readonly CompatibleMetrics[]
@@ -84,6 +85,7 @@ export class AgentMetrics {
       stores: node.stores(),
       partition: node.partition,
       keys: node.keys.ring.length,
+      keyUsage: { lan: node.keys.usage, ...(this.wan && { wan: this.wan.keys.usage }) },
       httpsExpiresAt: this.httpsExpiresAt(),
       changes: this.#changes,
       dns: this.#dns,

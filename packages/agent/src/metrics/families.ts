@@ -98,6 +98,11 @@ export const FAMILIES: readonly MetricFamily[] = [
     ({ dropped }) => dropped['ERR_WRONG_KEY'] ?? 0,
   ),
   gauge('keyring_keys', 'Encryption keys installed on this node; 0 without encryption.', ({ keys }) => [[{}, keys]]),
+  gauge(
+    'key_usage_ratio',
+    'Estimated share of the messages that are safe under the primary key that were sent.',
+    ({ keyUsage }) => Object.entries(keyUsage).map(([pool, ratio]) => [{ pool }, ratio]),
+  ),
   gauge('certificate_expiry_timestamp_seconds', 'Expiry of this node’s TLS certificate, in Unix time.', ({ stats }) =>
     stats.certificateExpiresAt === undefined ? [] : [[{}, stats.certificateExpiresAt / 1000]],
   ),

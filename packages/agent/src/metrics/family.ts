@@ -13,6 +13,8 @@ export interface MetricsSnapshot {
   readonly partition: Partition | undefined
   /** The number of installed keys; 0 without encryption. */
   readonly keys: number
+  /** `node.keys.usage` by gossip pool. */
+  readonly keyUsage: Readonly<Record<string, number>>
   /** When the certificate of the HTTPS port expires, in milliseconds since the Unix epoch. */
   readonly httpsExpiresAt: number | undefined
   readonly changes: StateChanges

@@ -91,7 +91,7 @@ export interface TimerTarget {
 export interface HostCrypto {
   randomBytes(length: number): Uint8Array
   /**
-   * Encrypts with AES-GCM and a random nonce.
+   * Encrypts with AES-GCM and a unique nonce.
    * @param key - 16, 24 or 32 bytes.
    * @returns memberlist's format: the byte 1, the nonce (12 bytes), the ciphertext and the tag (16 bytes).
    */

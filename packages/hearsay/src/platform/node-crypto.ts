@@ -26,9 +26,8 @@ const ALGORITHMS: Readonly<Record<number, CipherGCMTypes>> = { 16: 'aes-128-gcm'
 
 /** The cryptographic primitives of `node:crypto`. */
 export class NodeCrypto implements HostCrypto {
-  /** Random bytes for nonces, generated in bulk, because a call per packet would cost more than the encryption. */
-  #nonces: Uint8Array = new Uint8Array(0)
-  #noncesUsed = 0
+  /** Counts up from a random start, which makes a collision far less likely than random nonces do. See docs/decisions/0025. */
+  readonly #nonce = this.randomBytes(NONCE_BYTES)
 
   randomBytes(length: number): Uint8Array {
     return randomFillSync(new Uint8Array(length))
@@ -83,12 +82,12 @@ export class NodeCrypto implements HostCrypto {
   }
 
   #nextNonce(): Uint8Array {
-    if (this.#noncesUsed === this.#nonces.length) {
-      this.#nonces = this.randomBytes(256 * NONCE_BYTES)
-      this.#noncesUsed = 0
+    const nonce = this.#nonce
+    for (let i = NONCE_BYTES - 1; i >= 0; i--) {
+      nonce[i] = (nonce[i] as number) + 1
+      if (nonce[i] !== 0) break
     }
-    this.#noncesUsed += NONCE_BYTES
-    return this.#nonces.subarray(this.#noncesUsed - NONCE_BYTES, this.#noncesUsed)
+    return nonce
   }
 }
 

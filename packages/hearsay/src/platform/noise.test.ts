@@ -52,6 +52,23 @@ function connect(a: NoiseHandshake, b: NoiseHandshake, first = a.write()): reado
 }
 
 describe('the Noise handshake', () => {
+  it('changes the key of a direction after 1 GiB, at the same record on both sides', () => {
+    const pair = (): readonly [RecordCipher, RecordCipher] =>
+      connect(
+        new NoiseHandshake('initiator', PSK, PROLOGUE, keyPair(VECTOR.initiatorEphemeral)),
+        new NoiseHandshake('responder', PSK, PROLOGUE, keyPair(VECTOR.responderEphemeral)),
+      )
+    const [[sender, receiver], [idle]] = [pair(), pair()] // `idle` has the same keys and nonces, but sends little
+    const [large, small] = [new Uint8Array(2 ** 20 - 16), new Uint8Array(8)]
+    const step = (): boolean => {
+      const record = sender.encrypt(large)
+      expect(receiver.decrypt(record)?.length).toBe(large.length)
+      return Buffer.compare(record.subarray(0, 8), idle.encrypt(small).subarray(0, 8)) === 0
+    }
+    expect(Array.from({ length: 1026 }, step).indexOf(false)).toBe(1024)
+    expect(sender.decrypt(receiver.encrypt(small))).toEqual(small)
+  }, 120_000)
+
   it('matches the published vector', () => {
     const a = new NoiseHandshake('initiator', PSK, PROLOGUE, keyPair(VECTOR.initiatorEphemeral))
     const b = new NoiseHandshake('responder', PSK, PROLOGUE, keyPair(VECTOR.responderEphemeral))

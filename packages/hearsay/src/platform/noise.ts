@@ -17,6 +17,8 @@ import { plainView } from './plain-view.ts'
 const PROTOCOL_NAME = 'Noise_NNpsk0_25519_AESGCM_SHA256'
 const DH_BYTES = 32
 const TAG_BYTES = 16
+/** The ciphertext after which a direction gets a new key: 2^26 blocks, and at most 2^26 records. See docs/decisions/0025. */
+const REKEY_BYTES = 2 ** 30
 const EMPTY = new Uint8Array(0)
 
 /** An X25519 key pair. */
@@ -109,9 +111,10 @@ export class NoiseHandshake implements Handshake {
 
 /** AES-256-GCM with a counter as the nonce (sections 5.1 and 12.4). */
 class CipherState {
-  readonly #k: Uint8Array
+  #k: Uint8Array
   readonly #nonce = Buffer.alloc(12)
   #n = 0n
+  #bytes = 0
 
   constructor(k: Uint8Array) {
     this.#k = k
@@ -121,6 +124,7 @@ class CipherState {
     this.#nonce.writeBigUInt64BE(this.#n++, 4)
     const cipher = createCipheriv('aes-256-gcm', this.#k, this.#nonce)
     if (ad.length > 0) cipher.setAAD(ad)
+    this.#count(plain.length + TAG_BYTES)
     return plainView(Buffer.concat([prefix, cipher.update(plain), cipher.final(), cipher.getAuthTag()]))
   }
 
@@ -137,7 +141,16 @@ class CipherState {
       return undefined
     }
     this.#n++
+    this.#count(ciphertext.length)
     return plainView(plain)
+  }
+
+  /** Both sides count the same bytes, so they call Rekey (sections 4.2 and 11.3) after the same record. */
+  #count(bytes: number): void {
+    this.#bytes += bytes
+    if (this.#bytes < REKEY_BYTES) return
+    this.#bytes = 0
+    this.#k = createCipheriv('aes-256-gcm', this.#k, Buffer.alloc(12).fill(0xff, 4)).update(new Uint8Array(32))
   }
 }
 

@@ -22,10 +22,12 @@ export type KeyInput = string | Uint8Array
 
 /**
  * The cluster's encryption keys. The first key encrypts and all keys decrypt, which allows rotation without downtime.
- * Uses AES-GCM with a random nonce, as memberlist does.
+ * Uses AES-GCM, as memberlist does.
  */
 export class Keyring implements WireCipher {
   readonly overhead: number = OVERHEAD
+  /** Called for each message that the primary key encrypts. */
+  onEncrypt: (() => void) | undefined
   readonly #host: Pick<Host, 'crypto' | 'now'>
   readonly #listeners: (() => void)[] = []
   #keys: readonly Uint8Array[]
@@ -57,6 +59,11 @@ export class Keyring implements WireCipher {
     return this.#keys.map(fingerprint)
   }
 
+  /** The key that decrypted the most recent message. */
+  get lastDecryptionKey(): Uint8Array | undefined {
+    return this.#lastDecryptionKey
+  }
+
   /** A cipher that encrypts with the key that decrypted the most recent message. */
   get responseCipher(): WireCipher {
     const key = this.#lastDecryptionKey
@@ -83,6 +90,7 @@ export class Keyring implements WireCipher {
   }
 
   encrypt(plain: Uint8Array, aad: Uint8Array): Uint8Array {
+    this.onEncrypt?.()
     return this.#host.crypto.encrypt(this.#keys[0] as Uint8Array, plain, aad)
   }
 

@@ -404,11 +404,14 @@ const MISMATCHES: Readonly<Record<string, string>> = {
   ERR_WRONG_KEY: 'the peer probably has a different key: no installed key decrypts its response',
 }
 
+/** The reason that a peer gives if it has none of this node's keys. */
+export const WRONG_KEY_REFUSAL = 'No installed keys could decrypt the message'
+
 /** memberlist's exact error messages, so that operators can search for them. */
 const REFUSALS: Readonly<Record<string, string>> = {
   ERR_NOT_ENCRYPTED: 'Encryption is configured but remote state is not encrypted',
   ERR_ENCRYPTED: 'Remote state is encrypted and encryption is not configured',
-  ERR_WRONG_KEY: 'No installed keys could decrypt the message',
+  ERR_WRONG_KEY: WRONG_KEY_REFUSAL,
 }
 
 /** The reasons that a node in strict mode sends to a peer that it refuses. */

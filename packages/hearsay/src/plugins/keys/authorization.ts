@@ -1,6 +1,4 @@
 import { badOption, HearsayError } from '../../base/errors.ts'
-import { toHex } from '../../base/hex.ts'
-import { sha256 } from '../../base/sha256.ts'
 import { encodeUtf8 } from '../../base/utf8.ts'
 import type { HostCrypto } from '../../host/host.ts'
 import { signAsOperator } from '../../node/identity.ts'
@@ -9,6 +7,7 @@ import type { Trust } from '../../node/trust.ts'
 import { type KeyInput, parseKey } from '../../transport/keyring.ts'
 import { fromBase64, toBase64 } from '../shared/base64.ts'
 import type { KeyChange, KeyChangeOptions } from './key-api.ts'
+import { hashKey } from './keyring-file.ts'
 
 /** The default time to keep an old key for an offline member, in milliseconds: 72 hours, a long weekend. */
 export const DEFAULT_KEEP_MS = 259_200_000
@@ -88,5 +87,5 @@ export function authorize(
 /** Returns the SHA-256 hash of a key, whose start is its fingerprint, or the fingerprint of an installed key. */
 function hashOf(operation: string, key: KeyInput): string {
   const isInstalled = operation === 'use' || operation === 'remove'
-  return isInstalled && typeof key === 'string' && FINGERPRINT.test(key) ? key : toHex(sha256(parseKey(key)))
+  return isInstalled && typeof key === 'string' && FINGERPRINT.test(key) ? key : hashKey(parseKey(key))
 }

@@ -4,7 +4,7 @@ import { querySender } from './key-query-client.ts'
 import { handleKeyQueries } from './key-query-handlers.ts'
 import { loadKeyring } from './keyring-manager.ts'
 import { NodeKeys } from './node-keys.ts'
-import { diagnoseOldKeys } from './old-keys.ts'
+import { diagnoseOldKeys, followMissedRotation } from './old-keys.ts'
 import { strictKeyRequests } from './strict-key-requests.ts'
 
 export type * from './key-api.ts'
@@ -45,6 +45,7 @@ export function keys({ keyring: path }: KeysOptions = {}): Plugin<KeysApi> {
       const { trust, keyring } = context
       if (keyring !== undefined) diagnoseOldKeys(context, keyring)
       if (trust === undefined) handleKeyQueries(queries, keyringManager)
+      if (trust === undefined && keyringManager !== undefined) followMissedRotation(context, keyringManager)
       const sender =
         trust && keyringManager ? strictKeyRequests(context, trust, keyringManager) : querySender(context, queries)
       return { keys: new NodeKeys(context, sender, keyringManager) }

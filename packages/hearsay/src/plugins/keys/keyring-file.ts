@@ -1,5 +1,7 @@
 import { toBase64 } from '../shared/base64.ts'
 import { HearsayError } from '../../base/errors.ts'
+import { toHex } from '../../base/hex.ts'
+import { sha256 } from '../../base/sha256.ts'
 import { hasKey, parseKey } from '../../transport/keyring.ts'
 import { fileError } from '../../host/file-error.ts'
 import type { FileSystem } from '../../host/file-system.ts'
@@ -58,6 +60,29 @@ export async function writeRetiring(
   await writer.files.remove(path).catch((error: unknown) => {
     throw fileError(error, path)
   })
+}
+
+/** What a node remembers about its keys, in a file next to the keyring. Keys appear as their {@link hashKey}. */
+export interface KeyHistory {
+  /** The keys that were removed, or replaced as the primary key, oldest first. */
+  readonly retired: readonly string[]
+  /** The key that was installed last. */
+  readonly installed?: string | undefined
+  /** The estimate of `NodeKeys.usage`, and the fingerprint of the key that it applies to. */
+  readonly usage?: { readonly key: string; readonly ratio: number }
+}
+
+/** Returns the SHA-256 hash of a key, whose start is its fingerprint. */
+export function hashKey(key: Uint8Array): string {
+  return toHex(sha256(key))
+}
+
+/** Reads the history of a keyring, which is empty if it has no file. @throws {HearsayError} `ERR_FILE`. */
+export function readKeyHistory(files: FileSystem, keyringPath: string): KeyHistory {
+  const path = `${keyringPath}.history`
+  const history = readJson(files, path, { retired: [] }) as KeyHistory | null | undefined
+  if (Array.isArray(history?.retired) && Number.isFinite(history.usage?.ratio ?? 0)) return history
+  throw new HearsayError('ERR_FILE', `${path} is not a valid history of keys: delete it, and check the configured key`)
 }
 
 /** Returns whether parsed JSON is a deprecation state. */

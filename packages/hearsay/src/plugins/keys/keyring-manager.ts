@@ -1,9 +1,12 @@
 import { badOption, HearsayError } from '../../base/errors.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { hasKey, type Keyring } from '../../transport/keyring.ts'
-import { type FileWriter, fileWriter } from '../shared/json-file.ts'
+import { type FileWriter, fileWriter, writeSecretJson } from '../shared/json-file.ts'
 import type { KeyringEdit } from './keyring-edits.ts'
-import { readKeyringFile, writeKeyringFile } from './keyring-file.ts'
+import { hashKey, type KeyHistory, readKeyHistory, readKeyringFile, writeKeyringFile } from './keyring-file.ts'
+
+/** Enough for a daily rotation over eleven years. */
+const MAX_RETIRED = 4096
 
 /**
  * Fills a node's keyring from its file or, if the file does not exist, creates the file when the node starts.
@@ -41,12 +44,14 @@ export class KeyringManager {
   /** The path of the keyring file, or `undefined` if the keys are only in memory. */
   readonly path: string | undefined
   readonly writer: FileWriter
+  history: KeyHistory
   #queue: Promise<unknown> = Promise.resolve()
 
   constructor(keyring: Keyring, writer: FileWriter, path: string | undefined) {
     this.keyring = keyring
     this.writer = writer
     this.path = path
+    this.history = path === undefined ? { retired: [] } : readKeyHistory(writer.files, path)
   }
 
   /**
@@ -64,10 +69,28 @@ export class KeyringManager {
   change(edit: KeyringEdit | ((keys: readonly Uint8Array[]) => Promise<readonly Uint8Array[]>)): Promise<void> {
     return this.#enqueue(async () => {
       const keys = await edit(this.keyring.keys)
-      if (isSame(keys, this.keyring.keys)) return
+      const before = this.keyring.keys
+      if (isSame(keys, before)) return
+      const retired = before.filter((key, i) => !hasKey(i === 0 ? keys.slice(0, 1) : keys, key)).map(hashKey)
+      const added = keys.find((key) => !hasKey(before, key))
+      await this.#writeHistory({
+        retired: [...new Set([...this.history.retired, ...retired])].slice(-MAX_RETIRED),
+        ...(added && { installed: hashKey(added) }),
+      })
       await this.#write(keys)
       this.keyring.replace(keys)
     })
+  }
+
+  /** Saves the usage of the primary key. @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`. */
+  saveUsage(usage: NonNullable<KeyHistory['usage']>): Promise<void> {
+    return this.#enqueue(() => this.#writeHistory({ usage }))
+  }
+
+  async #writeHistory(changes: Partial<KeyHistory>): Promise<void> {
+    const history = { ...this.history, ...changes }
+    if (this.path !== undefined) await writeSecretJson(this.writer, `${this.path}.history`, history)
+    this.history = history
   }
 
   #enqueue(work: () => Promise<void>): Promise<void> {

@@ -18,6 +18,7 @@ import type { KeyringManager } from './keyring-manager.ts'
 import { type KeyResponses, type KeySender, KeyQueryClient } from './key-query-client.ts'
 import { KeyDeprecation } from './key-deprecation.ts'
 import { handOverDeprecation } from './deprecation-handover.ts'
+import { trackKeyUsage } from './key-usage.ts'
 import { errorsByMember, rotate } from './rotate.ts'
 
 /**
@@ -36,12 +37,14 @@ export class NodeKeys {
   readonly #keyringManager: KeyringManager | undefined
   readonly #client: KeyQueryClient
   readonly #deprecation: KeyDeprecation | undefined
+  readonly #usage: (() => number) | undefined
   #isRotating = false
 
   /** @internal */
   constructor(context: PluginContext, sender: KeySender, keyringManager: KeyringManager | undefined) {
     this.#context = context
     this.#keyringManager = keyringManager
+    this.#usage = keyringManager && trackKeyUsage(context, keyringManager)
     this.#client = new KeyQueryClient(context.node, sender)
     this.#deprecation = keyringManager && new KeyDeprecation(context, this.#client, keyringManager)
     if (this.#deprecation !== undefined)
@@ -51,6 +54,14 @@ export class NodeKeys {
   /** The fingerprints of this node's keys, primary key first. Empty if encryption is disabled. */
   get ring(): readonly string[] {
     return this.#keyringManager?.keyring.fingerprints ?? []
+  }
+
+  /**
+   * The estimated share of the messages that are safe under the primary key that the cluster has encrypted. Rotate the key
+   * before it reaches 1. It survives a restart only with a keyring file.
+   */
+  get usage(): number {
+    return this.#usage?.() ?? 0
   }
 
   /** Old keys that this node will remove once every member has the new key, or `undefined` if there are none. */

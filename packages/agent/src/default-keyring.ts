@@ -1,0 +1,75 @@
+import { createHash } from 'node:crypto'
+import { copyFile, readdir, rename, rm, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Logger, NodeOptions } from 'hearsay'
+import {
+  fileError,
+  hashKey,
+  NODE_FILES,
+  parseKey,
+  readKeyHistory,
+  readKeyringFile,
+  writeKeyringFile,
+} from 'hearsay/internal'
+
+/**
+ * Returns the keyring file in a data directory, which is named after the configured keys. When they change, a keyring that
+ * has held one of them is carried over. Keys that none has held start a new keyring, so that a leaked key can be replaced.
+ */
+export async function defaultKeyring(
+  dataDir: string | undefined,
+  name: '.keyring' | '.wan-keyring',
+  key: NodeOptions['key'],
+  log: Logger,
+): Promise<string | undefined> {
+  const inputs = [key ?? []].flat()
+  if (dataDir === undefined || inputs.length === 0) return undefined
+  const configured = inputs.map(parseKey)
+  const path = join(dataDir, `${name}-${idOf(inputs)}`)
+  try {
+    const files = (await readdir(dataDir)).map((file) => join(dataDir, file))
+    const paths = files.filter((file) => file.slice(0, -8) === path.slice(0, -8) && /[\da-f]{8}$/.test(file))
+    const saved = await Promise.all(paths.map(async (file) => ({ file, at: (await stat(file)).mtimeMs })))
+    const newestFirst = saved.toSorted((a, b) => b.at - a.at).map(({ file }) => file)
+    const chosen = paths.includes(path) ? path : newestFirst.find((file) => hasHeld(file, configured))
+    if (chosen !== newestFirst[0]) {
+      const advice = 'restore the previous key setting to use them, or delete the file'
+      log.warn(
+        { code: 'ERR_BAD_KEY' },
+        `the keys in ${newestFirst[0]} are not used, because another key is configured: ${advice}`,
+      )
+    }
+    if (chosen !== undefined && chosen !== path) await carryOver(chosen, path, configured, files)
+    return path
+  } catch (error) {
+    throw fileError(error, path)
+  }
+}
+
+function idOf(keys: readonly (string | Uint8Array)[]): string {
+  const texts = keys.map((key) => (typeof key === 'string' ? key.trim() : Buffer.from(key).toString('base64')))
+  return createHash('sha256').update(texts.join()).digest('hex').slice(0, 8)
+}
+
+function hasHeld(path: string, keys: readonly Uint8Array[]): boolean {
+  const held = [...(readKeyringFile(NODE_FILES, path) ?? []).map(hashKey), ...readKeyHistory(NODE_FILES, path).retired]
+  return keys.some((key) => held.includes(hashKey(key)))
+}
+
+/**
+ * Applies the configured keys, except retired ones, to a keyring, and renames it. Keys that are no longer configured are
+ * dropped only if the keyring has not changed at runtime. The rename commits the move, so a crash loses nothing.
+ */
+async function carryOver(from: string, to: string, configured: Uint8Array[], files: readonly string[]): Promise<void> {
+  const ring = readKeyringFile(NODE_FILES, from) ?? []
+  const { retired } = readKeyHistory(NODE_FILES, from)
+  const isCurrent = (key: Uint8Array): boolean => !retired.includes(hashKey(key))
+  const kept = ring.filter((key) => !from.endsWith(idOf(ring)) || configured.map(hashKey).includes(hashKey(key)))
+  const primary = configured.slice(0, 1).find(isCurrent) ?? (ring[0] as Uint8Array)
+  const keys = new Map([primary, ...kept, ...configured.filter(isCurrent)].map((key) => [hashKey(key), key]))
+  const companions = files.filter((file) => file.startsWith(`${from}.`))
+  for (const file of companions) await copyFile(file, to + file.slice(from.length))
+  await writeKeyringFile({ files: NODE_FILES, port: 0 }, from, [...keys.values()])
+  await rename(from, to)
+  for (const file of companions) await rm(file, { force: true })
+}
