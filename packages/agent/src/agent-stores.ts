@@ -1,5 +1,4 @@
 import { tmpdir } from 'node:os'
-import { resolve } from 'node:path'
 import {
   type Codec,
   HearsayError,
@@ -8,7 +7,7 @@ import {
   type ReplicatedStore,
   type StoreInfo,
 } from 'hearsay'
-import { createFolder, fileError, resolveCodec } from 'hearsay/internal'
+import { resolveCodec } from 'hearsay/internal'
 import { nearest } from 'hearsay/internal/base'
 import { RequestError } from './http/request-error.ts'
 import {
@@ -255,11 +254,4 @@ export class AgentStores {
     }
     return { store, isProvisional }
   }
-}
-
-/** Creates the data directory if it is missing. Its parent must exist. @throws {HearsayError} */
-export async function createDataDir(path: string): Promise<void> {
-  await createFolder(resolve(path)).catch((error: unknown) => {
-    throw fileError(error, path)
-  })
 }

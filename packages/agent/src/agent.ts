@@ -10,14 +10,15 @@ import {
   type ReplicatedStore,
 } from 'hearsay'
 import { checkDelay, checkOptionTypes, DEFAULT_LEAVE_TIMEOUT_MS } from 'hearsay/internal'
-import type { StrongStore } from 'hearsay/plugins'
+import type { AnyPlugin, StrongStore } from 'hearsay/plugins'
 import { checkAccess } from './access/agent-access.ts'
 import { AgentServers } from './agent-servers.ts'
-import { AgentStores, createDataDir } from './agent-stores.ts'
+import { AgentStores } from './agent-stores.ts'
 import { Acl } from './consul/acl.ts'
 import type { ConsulApi } from './consul/consul-api.ts'
 import { refusalRoutes } from './consul/refusal-routes.ts'
 import { defaultKeyring } from './default-keyring.ts'
+import { openDataDir } from './data-dir.ts'
 import { redactedSettings } from './diagnosis/process-report.ts'
 import { dnsSettings } from './dns/dns-options.ts'
 import { DnsServer } from './dns/dns-server.ts'
@@ -79,13 +80,15 @@ export class Agent implements AsyncDisposable {
   readonly #handlers: EventHandlers
   readonly #startedAt: number = performance.now()
   readonly #log: RecentLog
+  readonly #unlock: () => Promise<void>
   readonly #stopLog = new AbortController()
   #resolveClosed: () => void = () => {}
   #closing: Promise<void> | undefined
   #leaving: Promise<LeaveResult> | undefined
 
   /** @internal Use `createAgent()`. */
-  constructor(options: AgentOptions, node: AgentNode, log: RecentLog, saved: SavedServices, wan?: HearsayNode) {
+  constructor(options: AgentOptions, node: AgentNode, log: RecentLog, saved: SavedServices, unlock: () => Promise<void>, wan?: HearsayNode) {
+    this.#unlock = unlock
     this.#options = options
     this.node = node
     this.wan = wan
@@ -398,6 +401,7 @@ export class Agent implements AsyncDisposable {
       this.#handlers.close(),
       this.services.close(this.#leaving && (isAnnounced ? graceMs : 0)),
     ])
+    await this.#unlock()
     this.#stopLog.abort()
     this.#resolveClosed()
   }
@@ -432,7 +436,7 @@ const RESPONSE_GRACE_MS = 50
  * await agent.leave()
  */
 export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
-  const { dataDir, handlers = [], logger } = options
+  const { dataDir, handlers = [] } = options
   handlers.forEach(checkHandler)
   checkAccess(options)
   checkOptionTypes({ ui: options.ui }, { ui: ['boolean'] })
@@ -441,7 +445,15 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   checkLeaveTimeout(options)
   checkFederation(options)
   const plugins = [...strongStorePlugins(options), storeInvitations(), kvPeers(), agentFaults()]
-  if (dataDir !== undefined) await createDataDir(dataDir)
+  const lock = dataDir === undefined ? undefined : await openDataDir(dataDir, options.datacenter)
+  return startAgent(options, plugins, async () => lock?.close()).catch(async (error: unknown) => {
+    await lock?.close()
+    throw error
+  })
+}
+
+async function startAgent(options: AgentOptions, plugins: AnyPlugin[], unlock: () => Promise<void>): Promise<Agent> {
+  const { dataDir, logger } = options
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
   const revocations = options.strict?.revocations ?? (dataDir === undefined ? undefined : join(dataDir, '.revocations'))
   const strict = options.strict && { ...options.strict, revocations }
@@ -459,7 +471,7 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
     await wan?.close()
     throw error
   })
-  const agent = new Agent(options, node, log, saved, wan)
+  const agent = new Agent(options, node, log, saved, unlock, wan)
   try {
     await agent.start()
   } catch (error) {

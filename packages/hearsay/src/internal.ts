@@ -75,6 +75,8 @@ export type { ProgramFailure, ProgramResult } from './platform/programs/program-
 export { ProcessGroup } from './platform/programs/process-group.ts'
 export { inheritedEnvironment, runProgram } from './platform/programs/run-program.ts'
 export { splitCommand } from './platform/programs/split-command.ts'
+export { checkFolder } from './platform/storage/check-folder.ts'
+export { LmdbStorage } from './platform/storage/lmdb-storage.ts'
 export { createFolder } from './platform/storage/lmdb-file.ts'
 export { TimerDriver } from './platform/timer-driver.ts'
 export { openNode } from './platform/create-node.ts'

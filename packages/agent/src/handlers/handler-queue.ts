@@ -38,9 +38,14 @@ export class HandlerQueue {
     if (!isWanted) return void this.#waiting.delete(key)
     this.#waiting.set(key, trigger)
     if (this.#waiting.size <= this.#capacity) return
-    const [oldest = ''] = this.#waiting.keys()
-    this.#waiting.delete(oldest)
+    this.#waiting.delete(this.#leastImportant())
     this.#dropped++
+  }
+
+  /** The oldest user event or query, so that a flood of them cannot hide the failure of a member. */
+  #leastImportant(): string {
+    for (const [key, waiting] of this.#waiting) if (!('members' in waiting)) return key
+    return this.#waiting.keys().next().value ?? ''
   }
 
   /** Removes the oldest event, batched with all others that can be delivered in the same run. */

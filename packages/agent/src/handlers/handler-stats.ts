@@ -16,6 +16,6 @@ export interface HandlerStats {
   readonly totalMs: number
   /** The number of queued events. */
   readonly waiting: number
-  /** The number of events dropped because the queue was full. */
+  /** The number of events dropped because the queue was full, or a query's deadline passed in it. */
   readonly dropped: number
 }

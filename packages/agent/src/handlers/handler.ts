@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Logger, NodeWarning, ReceivedQuery } from 'hearsay'
 import { type ProgramFailure, type ProgramResult, runProgram } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
@@ -28,6 +29,8 @@ export class EventHandlerRunner {
   #work: Promise<void> = Promise.resolve()
   #isBusy = false
   #reportedDropped = 0
+  /** The queries whose deadline passed while they were queued. */
+  #expired = 0
   #stats = { runs: 0, failures: 0, timeouts: 0, floods: 0, lastExitCode: null as number | null, lastMs: 0, totalMs: 0 }
 
   constructor(options: HandlerSettings, context: HandlerContext) {
@@ -37,7 +40,7 @@ export class EventHandlerRunner {
   }
 
   get stats(): HandlerStats {
-    const { length: waiting, dropped } = this.#queue
+    const [waiting, dropped] = [this.#queue.length, this.#queue.dropped + this.#expired]
     return { on: this.#options.on, program: this.#program, ...this.#stats, waiting, dropped }
   }
 
@@ -61,14 +64,20 @@ export class EventHandlerRunner {
     await Promise.resolve() // batch the events of one packet
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
       if (this.#context.signal.aborted) break
+      if (next.event === 'query' && next.query.remainingMs === 0) {
+        this.#expired++
+        continue
+      }
       await this.#run(next)
+      await nextTurn() // a program that cannot be started fails without yielding
       this.#reportDropped()
     }
+    this.#reportDropped()
     this.#isBusy = false
   }
 
   #reportDropped(): void {
-    const { dropped } = this.#queue
+    const { dropped } = this.stats
     if (dropped > this.#reportedDropped)
       this.#warn(`is too slow: ${dropped - this.#reportedDropped} events were dropped`)
     this.#reportedDropped = dropped

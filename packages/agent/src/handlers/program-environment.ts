@@ -1,4 +1,5 @@
 import { inheritedEnvironment } from 'hearsay/internal'
+import { escapeForTerminal } from 'hearsay/internal/base'
 import type { HandlerEvent } from './handler-event.ts'
 
 /** The information about the agent that a handler receives. */
@@ -26,7 +27,7 @@ export function handlerEnvironment(trigger: HandlerEvent, agent: HandlerAgent): 
   return Object.fromEntries([
     ...Object.entries(inheritedEnvironment()),
     ...prefixed,
-    ...(trigger.event === 'query' ? [['HEARSAY_QUERY_FROM', escapeNul(trigger.query.from)]] : []),
+    ...(trigger.event === 'query' ? [['HEARSAY_QUERY_FROM', escapeForTerminal(trigger.query.from)]] : []),
     ...(httpAddress === undefined ? [] : [['HEARSAY_HTTP_ADDR', httpAddress]]), // so that hearsay commands use this agent
     ...(tokenDir === undefined ? [] : [['HEARSAY_TOKEN_DIR', tokenDir]]),
   ]) as NodeJS.ProcessEnv
@@ -35,10 +36,10 @@ export function handlerEnvironment(trigger: HandlerEvent, agent: HandlerAgent): 
 function eventVariables(trigger: HandlerEvent): Record<string, string> {
   const { event } = trigger
   if (event === 'user') {
-    return { EVENT: event, USER_EVENT: trigger.user.name, USER_LTIME: String(trigger.user.ltime) }
+    return { EVENT: event, USER_EVENT: escapeForTerminal(trigger.user.name), USER_LTIME: String(trigger.user.ltime) }
   }
   if (event !== 'query') return { EVENT: event }
-  return { EVENT: event, QUERY_NAME: trigger.query.name, QUERY_LTIME: String(trigger.query.ltime) }
+  return { EVENT: event, QUERY_NAME: escapeForTerminal(trigger.query.name), QUERY_LTIME: String(trigger.query.ltime) }
 }
 
 function selfVariables({ name, tags }: HandlerAgent): Record<string, string> {
@@ -51,7 +52,7 @@ function tagVariables({ tags }: HandlerAgent): Record<string, string> {
   )
 }
 
-/** Environment variables cannot contain NUL, but names from the network can. */
+/** Environment variables cannot contain NUL, but tags can. */
 function escapeNul(value: string): string {
   return value.replaceAll('\0', '\\0')
 }

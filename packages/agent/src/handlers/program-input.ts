@@ -1,4 +1,5 @@
 import type { Member } from 'hearsay'
+import { escapeForTerminal } from 'hearsay/internal/base'
 import { SCHEMA, toQueryLine, toUserEventLine } from '../http/responses.ts'
 import type { HandlerOptions } from './handler-options.ts'
 import type { HandlerEvent } from './handler-event.ts'
@@ -18,11 +19,12 @@ function toJson(trigger: HandlerEvent): object {
 /** Serf's format: name, address without port, role and tags, separated by tabs. */
 function memberLine({ name, host, tags }: Member): string {
   const pairs = Object.entries(tags).map(([key, value]) => `${key}=${value}`)
-  return `${[escapeField(name), host, escapeField(tags['role'] ?? ''), escapeField(pairs.join(','))].join('\t')}\n`
+  return `${[escapeField(name), escapeField(host), escapeField(tags['role'] ?? ''), escapeField(pairs.join(','))].join('\t')}\n`
 }
 
+/** Serf escapes only these two. Other characters, such as a carriage return, also end a line for some readers. */
 function escapeField(text: string): string {
-  return text.replaceAll('\t', '\\t').replaceAll('\n', '\\n')
+  return escapeForTerminal(text.replaceAll('\t', '\\t').replaceAll('\n', '\\n'))
 }
 
 /** Appends a missing newline, as Serf does, because the `read` of most shells needs one. */

@@ -25,6 +25,7 @@ export class Journal {
   #isQueued = false
   #retry: NodeJS.Timeout | undefined
   #isClosed = false
+  #isFailing = false
 
   constructor(path: string, records: Map<string, unknown>, onFailure: (error: HearsayError) => void, faults?: Faults) {
     this.#faults = faults
@@ -58,7 +59,7 @@ export class Journal {
     this.#isQueued = true
     const write = (): Promise<void> => this.#write()
     this.#latest = this.#latest.then(write, write)
-    this.#latest.catch(this.#onFailure)
+    this.#latest.catch(() => {}) // reported through onFailure
   }
 
   async #write(): Promise<void> {
@@ -71,6 +72,7 @@ export class Journal {
     try {
       await (this.#spareBytes < 0 ? this.#rewrite() : this.#append(line))
       this.#faults?.delete(this)
+      this.#isFailing = false
     } catch (cause) {
       this.#spareBytes = 0
       if (!this.#isClosed) this.#retry = setTimeout(() => this.#queue(), RETRY_MS)
@@ -79,6 +81,8 @@ export class Journal {
       const error = new HearsayError(code === 'ERR_DISK_FULL' ? code : 'ERR_FILE', problem, { cause })
       const advice = 'free up space or repair the disk; the agent keeps trying'
       this.#faults?.set(this, { code: error.code, message: `registrations cannot be saved: ${message}`, advice })
+      if (!this.#isFailing) this.#onFailure(error) // once, and not for each retry
+      this.#isFailing = true
       throw error
     }
   }
@@ -132,7 +136,7 @@ export async function readJournal(path: string): Promise<Map<string, unknown>> {
     if (changes === undefined && index < lines.length - 1)
       throw new HearsayError('ERR_CORRUPT', `line ${index + 1} of ${path} is damaged: remove that line, or the file`)
     for (const [key, value] of changes ?? []) {
-      if (key === 'format') assertFormat(value, path)
+      if (key === 'format') assertFormat(value, path, FORMAT)
       else if (value === null) records.delete(key)
       else records.set(key, value)
     }
@@ -140,9 +144,10 @@ export async function readJournal(path: string): Promise<Map<string, unknown>> {
   return records
 }
 
-function assertFormat(format: unknown, path: string): void {
-  if (format === FORMAT) return
-  const versions = `format ${JSON.stringify(format)}, supported format ${FORMAT}`
+/** @throws {HearsayError} `ERR_UNSUPPORTED` unless a file has the supported format. */
+export function assertFormat(format: unknown, path: string, supported: number): void {
+  if (format === supported) return
+  const versions = `format ${JSON.stringify(format)}, supported format ${supported}`
   throw new HearsayError('ERR_UNSUPPORTED', `${path} was written by a newer hearsay (${versions}): upgrade hearsay`)
 }
 

@@ -34,6 +34,11 @@ export class ProcessGroup {
     if (this.#send('SIGTERM') && (await this.isRunningAfter(GRACE_MS))) this.#send('SIGKILL')
   }
 
+  /** Sends SIGKILL to the group. */
+  kill(): void {
+    this.#send('SIGKILL')
+  }
+
   /** Signals the group and returns whether any process received the signal. */
   #send(signal: NodeJS.Signals | 0): boolean {
     try {

@@ -1,5 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { errorMessage } from '../../base/errors.ts'
+import { programStdio } from './private-files.ts'
 import type { ProgramOptions, ProgramResult } from './program-api.ts'
 import { RunningProgram } from './running-program.ts'
 
@@ -21,15 +22,18 @@ export async function runProgram(options: ProgramOptions): Promise<ProgramResult
   return { ...outcome, durationMs: performance.now() - startedAt }
 }
 
-/** Returns this process's environment without the variables that may hold the cluster key or an agent's credential. */
+/** The variables that hold or locate a key or a credential, or through which a program could speak for a systemd unit. */
+const PRIVATE = /^HEARSAY_|^(?:SERF_RPC_AUTH|CREDENTIALS_DIRECTORY|NOTIFY_SOCKET)$/
+
+/** Returns this process's environment without its private variables. */
 export function inheritedEnvironment(): Record<string, string | undefined> {
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^HEARSAY_|^SERF_RPC_AUTH$/.test(name)))
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !PRIVATE.test(name)))
 }
 
 function start({ command, env = inheritedEnvironment() }: ProgramOptions): Promise<ChildProcessWithoutNullStreams> {
   return new Promise((resolve, reject) => {
     const [program = '', ...args] = command
-    const child = spawn(program, args, { detached: true, env, stdio: 'pipe' })
+    const child = spawn(program, args, { detached: true, env, stdio: programStdio() }) as ChildProcessWithoutNullStreams
     child.once('spawn', () => resolve(child))
     child.once('error', reject)
   })

@@ -10,6 +10,10 @@ const MAX_STDERR_BYTES = 1000
 /** How long child processes may outlive the program, in milliseconds. The rest of a pipeline exits slightly later. */
 const SETTLE_MS = 500
 
+/** Nothing would enforce the timeout of a program that outlived this process. */
+const running = new Set<ProcessGroup>()
+const killRunning = (): void => running.forEach((group) => group.kill())
+
 /** Supervises a spawned program and collects its output. */
 export class RunningProgram {
   readonly #child: ChildProcessWithoutNullStreams
@@ -36,11 +40,13 @@ export class RunningProgram {
     const timer = setTimeout(() => this.#stop('timeout'), timeoutMs)
     signal?.addEventListener('abort', onAbort, { once: true })
     if (signal?.aborted === true) onAbort()
+    if (running.add(this.#group).size === 1) process.on('exit', killRunning)
     this.#child.stdin.end(input)
     const exitCode = await new Promise<number | null>((resolve) => this.#child.once('exit', resolve))
     clearTimeout(timer)
     signal?.removeEventListener('abort', onAbort)
     await this.#terminateGroup()
+    if (running.delete(this.#group) && running.size === 0) process.off('exit', killRunning)
     if (exitCode !== 0) this.#failure ??= 'exit'
     return {
       failure: this.#failure,

@@ -5,6 +5,7 @@ import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
 import { HearsayError } from '../../base/errors.ts'
 import { optionalDependencyError } from '../optional-dependency.ts'
 import { flushFolder } from '../node-files.ts'
+import { hideFromPrograms } from '../programs/private-files.ts'
 import { PRIVATE_FILE_MODE } from '../../host/file-system.ts'
 import { fileError } from '../../host/file-error.ts'
 import { keyEncoder, recordEncoder } from './lmdb-codec.ts'
@@ -59,6 +60,7 @@ export async function openDatabase<T>(folder: string, use: (database: LmdbDataba
     await assertIntact(path)
     await flushFolder(folder)
     return await useOrClose(lmdb.open(path, OPTIONS), (database: LmdbDatabase) => {
+      hideFromPrograms(path)
       assertLayout(readLayout(database, path), path)
       return use(database)
     })

@@ -7,6 +7,15 @@ import { METADATA_KEYS } from '../../protocols/state/store/keys.ts'
 /** The version of a store's rows, which docs/reference/wire.md describes. */
 const FORMAT_VERSION = 1
 
+/** @throws {HearsayError} `ERR_UNSUPPORTED` if the storage holds a store of a newer format. */
+export function assertStoreFormat(storage: RecordStorage, place: string): void {
+  const row = storage.get(METADATA_KEYS.identity)
+  const version = row && readChecked(row, (from) => from.integer('the format version'))
+  if (version === undefined || version === FORMAT_VERSION) return
+  const versions = `format ${version}, supported format ${FORMAT_VERSION}`
+  throw new HearsayError('ERR_UNSUPPORTED', `${place} was written by a newer hearsay (${versions}): upgrade hearsay`)
+}
+
 /**
  * Checks that a storage is empty or holds the named store in a known format, and marks an empty one as that store's.
  * @param place - Names the storage in error messages.
@@ -22,11 +31,7 @@ export function claimStorage(storage: RecordStorage, name: string, place: string
     out.text(name)
     return storage.write([[METADATA_KEYS.identity, withChecksum(out)]], () => {})
   }
-  const version = readChecked(row, (from) => from.integer('the format version'))
-  if (version !== undefined && version !== FORMAT_VERSION) {
-    const versions = `format ${version}, supported format ${FORMAT_VERSION}`
-    throw new HearsayError('ERR_UNSUPPORTED', `${place} was written by a newer hearsay (${versions}): upgrade hearsay`)
-  }
+  assertStoreFormat(storage, place)
   const owner = readChecked(row, (from) => {
     from.integer('the format version')
     return from.text('the name')

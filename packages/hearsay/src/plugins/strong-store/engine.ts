@@ -241,14 +241,18 @@ export class StrongEngine {
   }
 }
 
+/** @throws {HearsayError} `ERR_UNSUPPORTED` if the storage holds an embedded store of a newer format. */
+export function assertStrongFormat(storage: RecordStorage, place: string): void {
+  const [version = FORMAT_VERSION] = storage.get(FORMAT) ?? []
+  if (version === FORMAT_VERSION) return
+  const problem = `was written by a newer hearsay (format ${version}, supported format ${FORMAT_VERSION})`
+  throw new HearsayError('ERR_UNSUPPORTED', `${place} ${problem}: upgrade hearsay`)
+}
+
 /** Marks a storage with the format version, unless it holds a newer format or other data. @throws {HearsayError} */
 function claimStorage(storage: RecordStorage): void {
-  const [version] = storage.get(FORMAT) ?? []
-  if (version === FORMAT_VERSION) return
-  if (version !== undefined) {
-    const problem = `was written by a newer hearsay (format ${version}, supported format ${FORMAT_VERSION})`
-    throw new HearsayError('ERR_UNSUPPORTED', `the folder of the embedded store ${problem}: upgrade hearsay`)
-  }
+  assertStrongFormat(storage, 'the folder of the embedded store')
+  if (storage.get(FORMAT) !== undefined) return
   const [first] = storage.entries('')
   if (first !== undefined && storage.get(REVISION) === undefined)
     throw new HearsayError('ERR_BAD_OPTION', 'the folder of the embedded store holds other data: choose another "path"')

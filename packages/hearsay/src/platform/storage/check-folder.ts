@@ -1,0 +1,13 @@
+import { assertStoreFormat } from '../../plugins/store/store-identity.ts'
+import { assertStrongFormat } from '../../plugins/strong-store/engine.ts'
+import { LmdbStorage } from './lmdb-storage.ts'
+
+/** Checks that a store's existing folder can be opened, and changes no data. @throws {HearsayError} As opening it would. */
+export async function checkFolder(folder: string, kind: 'replicated' | 'strong'): Promise<void> {
+  const storage = await LmdbStorage.open(folder, { onFailure() {} })
+  try {
+    ;(kind === 'strong' ? assertStrongFormat : assertStoreFormat)(storage, `the folder ${folder}`)
+  } finally {
+    await storage.close()
+  }
+}
