@@ -124,6 +124,7 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
     ],
     ['POST session', 'SessionResponse', 'Get the session token'],
     ['DELETE session', 'Versioned', 'Revoke the session token'],
+    ['POST read-only-token', 'SessionResponse', 'Get the read-only token'],
     ['GET openapi.json', 'OpenApiDocument', 'Get this document'],
   ],
 }

@@ -32,6 +32,9 @@ export function checkAccess(options: AgentOptions): void {
   if (rpc !== false) checkListenAddress('rpc', rpc, rpcAuthKey !== undefined || insecureRpc === true)
 }
 
+/** What a token of the agent allows: everything, or only what the dashboard reads. */
+export type Role = 'owner' | 'reader'
+
 /** Decides which HTTP and RPC clients may use an agent. A configured credential overrides an `insecure` option. */
 export class AgentAccess {
   /** The generated token, which is valid until the agent stops. */
@@ -40,27 +43,21 @@ export class AgentAccess {
   readonly isHttpOpen: boolean
   /** Whether Serf RPC is served without authentication. */
   readonly isRpcOpen: boolean
+  /** Allows only what the dashboard reads. It is derived from the configured token if there is one, and lasts as long. */
+  readonly readOnlyToken: string
   readonly #options: AgentOptions
   readonly #tokens: readonly string[]
   #file: TokenFile | undefined
-  #sessionToken = randomToken()
+  /** The tokens that dashboards keep instead of the ones above. They are valid only over HTTP, and until the agent stops. */
+  readonly sessions: Record<Role, string> = { owner: randomToken(), reader: randomToken() }
 
   constructor(options: AgentOptions) {
     const { token, rpcAuthKey, insecureHttp, insecureRpc } = options
     this.#options = options
     this.#tokens = token === undefined ? [this.token] : [this.token, token]
+    this.readOnlyToken = tokenProof(token ?? this.token, '', 'read-only')
     this.isHttpOpen = insecureHttp === true && token === undefined
     this.isRpcOpen = insecureRpc === true && rpcAuthKey === undefined
-  }
-
-  /** The token that dashboards keep instead of the agent's own. It is valid only over HTTP, and until the agent stops. */
-  get sessionToken(): string {
-    return this.#sessionToken
-  }
-
-  /** Signs all dashboards out. */
-  endSession(): void {
-    this.#sessionToken = randomToken()
   }
 
   /** The file with the generated token, once it is written. */
@@ -87,14 +84,10 @@ export class AgentAccess {
     if (this.#file !== undefined) await removeTokenFile(this.#file)
   }
 
-  /** Returns whether an HTTP client that presents this token may use the API. */
-  acceptsToken(token: string): boolean {
-    return this.isHttpOpen || this.hasToken(token)
-  }
-
-  /** Returns whether this is one of the agent's own tokens, or the session token. */
-  hasToken(token: string): boolean {
-    return isOneOf(token, [...this.#tokens, this.#sessionToken])
+  /** Returns the role of one of the agent's own tokens, or of a session token. */
+  roleOf(token: string): Role | undefined {
+    if (isOneOf(token, [...this.#tokens, this.sessions.owner])) return 'owner'
+    return isOneOf(token, [this.readOnlyToken, this.sessions.reader]) ? 'reader' : undefined
   }
 
   /** Returns whether an RPC client that presents this key may run commands. */
@@ -110,7 +103,9 @@ export class AgentAccess {
 
   /** Answers a client's challenge with one proof for each token. */
   proofs(challenge: string, socket: Socket): string[] {
-    return this.#tokens.map((token) => tokenProof(token, challenge, channelOf(socket, 'local')))
+    return [...this.#tokens, this.readOnlyToken].map((token) =>
+      tokenProof(token, challenge, channelOf(socket, 'local')),
+    )
   }
 }
 

@@ -27,6 +27,7 @@ import type {
   RestoreLine,
   RevokeResponse,
   QueryResponseLine,
+  SessionResponse,
   SilencesResponse,
   RotationLine,
   ReloadResponse,
@@ -130,6 +131,11 @@ export class AgentClient {
     return this.#withTimeout((signal) =>
       connection.authenticate(signal).catch((error: unknown) => this.#failToConnect(error, signal)),
     ).finally(() => connection.close())
+  }
+
+  /** Returns a token that allows less, or for less time, than this user's own. */
+  async derivedToken(kind: 'session' | 'read-only-token'): Promise<string> {
+    return (await this.#request<SessionResponse>('POST', kind)).token
   }
 
   members(signal?: AbortSignal): Promise<MembersResponse> {

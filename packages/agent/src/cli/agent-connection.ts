@@ -207,6 +207,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   ERR_NO_COORDINATE: EXIT.notFound,
   ERR_READ_ONLY_PARTITION: EXIT.refused,
   ERR_UNAVAILABLE: EXIT.partial,
+  ERR_READ_ONLY_TOKEN: EXIT.refused,
   ERR_UNAUTHORIZED: EXIT.refused,
   ERR_FOREIGN_HOST: EXIT.refused,
   ERR_FOREIGN_ORIGIN: EXIT.refused,

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { HearsayError } from 'hearsay'
 import { checkOptionTypes } from 'hearsay/internal'
+import type { Role } from '../access/agent-access.ts'
 import { type AclResource, ConsulError, type ConsulRequest, type Permissions } from './route.ts'
 
 /**
@@ -97,12 +98,13 @@ export function aclFilterHeader(isFiltered: boolean): Record<string, string> {
 const TOKEN_ADVICE = 'Set CONSUL_HTTP_TOKEN or the X-Consul-Token header to the output of "hearsay token"'
 const ALL_RULES = RESOURCES.map((resource) => `${resource}::write`)
 const OWNER = new RulePermissions(ALL_RULES, 'agent')
+const BY_ROLE = { owner: OWNER, reader: new RulePermissions(['service::read', 'node::read'], 'read-only') }
 const OPEN = new RulePermissions(ALL_RULES)
 
-/** The agent's own tokens, which allow everything. */
+/** The agent's own tokens. */
 interface OwnTokens {
   readonly isHttpOpen: boolean
-  hasToken(token: string): boolean
+  roleOf(token: string): Role | undefined
 }
 
 /** The permissions of one identity, by where its request comes from. */
@@ -152,7 +154,8 @@ export class Acl {
     const origin = request.isLoopback ? 'loopback' : 'remote'
     const isOpen = access.isHttpOpen || (request.isLoopback && this.#isLoopbackOpen)
     if (token === '') return isOpen ? OPEN : this.#anonymous[origin]
-    if (access.hasToken(token)) return OWNER
+    const role = access.roleOf(token)
+    if (role !== undefined) return BY_ROLE[role]
     const permissions = this.#tokens.get(sha256(token))?.[origin]
     if (isOpen) return permissions === undefined ? OPEN : OWNER
     if (permissions === undefined) throw new ConsulError(403, `ACL not found. ${TOKEN_ADVICE}`)

@@ -9,6 +9,7 @@ import type {
   SeedState,
   StoreInfo,
 } from 'hearsay'
+import { redactSeed } from '../config/redact.ts'
 import { compareViews, type ViewComparison } from './compare-views.ts'
 import { revokedMembers } from './explain-strict.ts'
 
@@ -60,7 +61,7 @@ export async function gatherFindings(node: HearsayNode, wan?: HearsayNode): Prom
     comparison,
     streams,
     refusedBy: node.diagnosis.refusedBy,
-    seeds,
+    seeds: seeds.map((state) => ({ ...state, seed: redactSeed(state.seed) })),
     partition: node.partition?.view,
     stores: node.stores(),
     reported: [

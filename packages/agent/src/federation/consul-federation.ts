@@ -36,14 +36,14 @@ export function attachFederation(
   }
   let anonymousForwards = 0
   const send = async (datacenter: string, request: ConsulRequest): Promise<ConsulResponse> => {
-    if (request.permissions.tokenName !== undefined) return forward(federation, datacenter, request, access.token)
+    if (request.permissions.tokenName !== undefined) return forward(federation, datacenter, request, access)
     if (anonymousForwards >= MAX_ANONYMOUS_FORWARDS)
       throw new ConsulError(
         429,
         `${MAX_ANONYMOUS_FORWARDS} requests without a token are waiting for other datacenters: send a token`,
       )
     anonymousForwards++
-    return forward(federation, datacenter, request, access.token).finally(() => anonymousForwards--)
+    return forward(federation, datacenter, request, access).finally(() => anonymousForwards--)
   }
   consul.router.forward = async (datacenter, request) => {
     const match = consul.router.match(request.url)

@@ -29,11 +29,12 @@ export async function forward(
   federation: Federation,
   datacenter: string,
   request: ConsulRequest,
-  generatedToken: string,
+  access: AgentAccess,
 ): Promise<ConsulResponse> {
   const { method, url, body, permissions, query, signal } = request
   const readsCatalog = mayReadCatalog(permissions)
-  const token = tokenOf(request) === generatedToken ? 'local' : tokenOf(request) // the secret of this agent stays here
+  const isLocal = [access.token, ...Object.values(access.sessions)].includes(tokenOf(request))
+  const token = isLocal ? 'local' : tokenOf(request) // the secrets of this agent stay here
   const search = new URLSearchParams([...query].filter(([name]) => name !== 'token'))
   const payload = pack({ method, url: `${url.split('?', 1)[0]}?${search.toString()}`, token, readsCatalog }, body)
   const idempotent = method === 'GET'

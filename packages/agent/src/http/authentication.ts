@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { FastifyInstance } from 'fastify'
-import type { AgentAccess } from '../access/agent-access.ts'
+import type { AgentAccess, Role } from '../access/agent-access.ts'
+import { randomToken } from '../access/tokens.ts'
 import { identityQuery } from './bodies.ts'
 import { RequestError } from './request-error.ts'
 import { SCHEMA, type Versioned } from './responses.ts'
@@ -14,9 +15,9 @@ export interface IdentityResponse extends Versioned {
   readonly proofs: readonly string[]
 }
 
-/** `POST session`. */
+/** `POST session` and `POST read-only-token`. */
 export interface SessionResponse extends Versioned {
-  /** Gives the same HTTP access as the agent's token, until the agent stops or the session is deleted. */
+  /** A session token gives the same HTTP access as the token that requested it, until the agent stops or the session is deleted. */
   readonly token: string
 }
 
@@ -28,11 +29,42 @@ const OPEN_ROUTES: ReadonlySet<string | undefined> = new Set([
   '/v1/hearsay/identity',
 ])
 
+/** All that a read-only token may request. These routes reveal no credential or setting, and change no state. */
+const READER_ROUTES: ReadonlySet<string> = new Set([
+  'POST /v1/hearsay/session',
+  'DELETE /v1/hearsay/session',
+  ...[
+    [
+      'feed',
+      'members',
+      'probes',
+      'why',
+      'matrix',
+      'topology',
+      'trace',
+      'doctor/latest',
+      'stats',
+      'quarantine',
+      'evidence',
+    ],
+    ['services', 'service', 'dns', 'topics', 'rings', 'ring', 'ring/owners'],
+    ['stores', 'store/keys', 'store/value', 'kv', 'kv/keys', 'kv/sessions'],
+  ].flatMap((names) => names.map((name) => `GET /v1/hearsay/${name}`)),
+])
+
 /** Requires `Authorization: Bearer TOKEN` on every route that is not listed as open, and adds the routes for tokens. */
 export function requireToken(http: FastifyInstance, access: AgentAccess): void {
-  http.addHook('onRequest', ({ routeOptions, headers }, reply, done) => {
-    const token = bearerToken(headers)
-    if (OPEN_ROUTES.has(routeOptions.url) || access.acceptsToken(token)) return done()
+  const roleOf = (headers: IncomingHttpHeaders): Role | undefined =>
+    access.roleOf(bearerToken(headers)) ?? (access.isHttpOpen ? 'owner' : undefined)
+  http.addHook('onRequest', ({ method, routeOptions, headers }, reply, done) => {
+    const [token, role, route] = [bearerToken(headers), roleOf(headers), `${method} ${routeOptions.url}`]
+    void reply.headers({ 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' })
+    if (OPEN_ROUTES.has(routeOptions.url) || role === 'owner') return done()
+    if (role === 'reader') {
+      void reply.header('hearsay-read-only', 'true') // makes the dashboard disable its controls
+      const message = `a read-only token does not allow ${route}: use the output of "hearsay token"`
+      return done(READER_ROUTES.has(route) ? undefined : new RequestError(403, 'ERR_READ_ONLY_TOKEN', message))
+    }
     void reply.header('www-authenticate', 'Bearer realm="hearsay"')
     const problem = token === '' ? 'this request needs a token' : 'the token is not valid for this agent'
     const advice = 'send "Authorization: Bearer TOKEN" with the output of "hearsay token"'
@@ -42,10 +74,17 @@ export function requireToken(http: FastifyInstance, access: AgentAccess): void {
     const { challenge } = validate(identityQuery, query)
     return { schema: SCHEMA, tokenFile: access.file?.name ?? null, proofs: access.proofs(challenge, socket) }
   })
-  http.post('/v1/hearsay/session', (): SessionResponse => ({ schema: SCHEMA, token: access.sessionToken }))
-  http.delete('/v1/hearsay/session', (): Versioned => {
-    access.endSession()
+  http.post(
+    '/v1/hearsay/session',
+    ({ headers }): SessionResponse => ({ schema: SCHEMA, token: access.sessions[roleOf(headers) ?? 'reader'] }),
+  )
+  http.delete('/v1/hearsay/session', ({ headers }): Versioned => {
+    access.sessions[roleOf(headers) ?? 'reader'] = randomToken()
     return { schema: SCHEMA }
+  })
+  http.post('/v1/hearsay/read-only-token', (): SessionResponse => {
+    if (!access.isHttpOpen) return { schema: SCHEMA, token: access.readOnlyToken }
+    throw new RequestError(409, 'ERR_UNSUPPORTED', 'this agent allows everything without a token: unset "insecureHttp"')
   })
 }
 

@@ -52,8 +52,13 @@ describe('the files of the dashboard', () => {
     await expect(start('bad', { ui: 'no' as never })).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
   })
 
-  it('have the address that "hearsay ui" prints', async () => {
-    expect((await ask('ui')).stdout).toBe(`http://${a.httpAddress}/ui/#token=${a.token}\n`)
+  it('have the address that "hearsay ui" prints, which signing out makes useless', async () => {
+    const [address, token] = (await ask('ui')).stdout.trim().split('#token=')
+    const headers = { authorization: `Bearer ${token}` }
+    expect(address).toBe(`http://${a.httpAddress}/ui/`)
+    expect((await send(a, '/v1/hearsay/info', headers)).statusCode).toBe(200)
+    await fetch(`http://${a.httpAddress}/v1/hearsay/session`, { method: 'DELETE', headers })
+    expect((await send(a, '/v1/hearsay/info', headers)).statusCode).toBe(401)
   })
 })
 

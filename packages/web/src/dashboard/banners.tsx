@@ -1,6 +1,7 @@
 import { count, duration, number, shorten } from '../views/format.ts'
 import { Badge, Banner } from '../views/parts.tsx'
 import { cluster, clusterAgeMs, feedError, isStale } from './feed.ts'
+import { isReadOnly } from './request.ts'
 import { signOut } from './session.ts'
 import { token } from './token.ts'
 
@@ -17,6 +18,7 @@ export function Observer() {
           {isStale.value ? <Badge tone="warn">Stale</Badge> : <Badge tone="ok">Live</Badge>}
         </>
       )}
+      {isReadOnly.value && <Badge tone="info">Read-only token</Badge>}
       {token.value !== '' && <button onClick={signOut}>Sign out</button>}
     </>
   )

@@ -4,6 +4,7 @@ import { Badge, Banner, Card, Empty } from '../views/parts.tsx'
 import type { Tone } from '../views/status.ts'
 import { type Poll, request } from './api.ts'
 import { MemberLink } from './screens/member-parts.tsx'
+import { WriteButton } from './write-button.tsx'
 
 /** The route whose result all tabs share, so that polling it does not load the cluster. */
 export const DOCTOR_PATH = '/v1/hearsay/doctor/latest'
@@ -44,7 +45,7 @@ export function DoctorCard({ poll }: { readonly poll: Poll<LatestDoctorResponse>
     <Card
       title="Diagnostics"
       description={checks.length === 0 ? undefined : `${summary}, ${age} ago.`}
-      actions={<button onClick={checkAgain}>{data?.isRunning === true ? 'Checking…' : 'Check again'}</button>}
+      actions={<WriteButton onClick={checkAgain}>{data?.isRunning === true ? 'Checking…' : 'Check again'}</WriteButton>}
     >
       {error !== undefined && <Banner tone="warn">{error.message}</Banner>}
       {checks.length === 0 ? (

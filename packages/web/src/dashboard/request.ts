@@ -35,6 +35,9 @@ export interface RequestOptions {
 /** Whether `hearsay up` serves this page. */
 export const isDemo = signal(false)
 
+/** Whether the page is signed in with a read-only token. */
+export const isReadOnly = signal(false)
+
 const MAX_RESPONSE_BYTES = 16 * 1_048_576
 
 /**
@@ -58,6 +61,7 @@ export async function request<T>(path: string, options: RequestOptions = {}): Pr
       signal: options.signal === undefined ? deadline : AbortSignal.any([deadline, options.signal]),
     })
     if (response.headers.has('hearsay-demo')) isDemo.value = true
+    if (response.ok && bearer === token.peek()) isReadOnly.value = response.headers.has('hearsay-read-only')
     const value = await readBody(response, options)
     if (response.ok && typeof value === 'string') throw new SyntaxError('not JSON')
     if (response.ok) return value as T

@@ -5,17 +5,24 @@ import { examples } from '../help.ts'
 
 /** `hearsay ui`. */
 export function uiCommand(): Command {
-  const command = new Command('ui').description("print the address of the agent's dashboard, signed in").action(run)
-  return examples(addClientOptions(command), ['hearsay ui', 'hearsay ui --http 127.0.0.1:8501'])
+  const command = new Command('ui')
+    .description("print the address of the agent's dashboard, signed in")
+    .option('--read-only', 'sign in with the read-only token')
+    .action(run)
+  return examples(addClientOptions(command), [
+    'hearsay ui',
+    'hearsay ui --read-only',
+    'hearsay ui --http 127.0.0.1:8501',
+  ])
 }
 
-async function run(options: ClientOptions): Promise<void> {
+async function run(options: ClientOptions & { readonly readOnly?: boolean }): Promise<void> {
   const { client, output } = createContext(options)
-  const token = await client.token()
-  const url = `${client.address.replace(/^(?!https:)/, 'http://')}/ui/${token === undefined ? '' : `#token=${encodeURIComponent(token)}`}`
-  const page = await fetch(url, { method: 'HEAD', signal: AbortSignal.timeout(5000) }).catch(() => undefined)
-  if (page?.status === 404)
+  if ((await client.consul('/ui/', { method: 'HEAD', accept: [404] })).status === 404)
     throw new CliError(EXIT.notFound, 'this agent serves no dashboard: start it without "--ui no" or "ui: false"')
+  // A browser keeps the address in its history, so it holds a token that signing out revokes.
+  const token = await client.derivedToken(options.readOnly ? 'read-only-token' : 'session')
+  const url = `${client.address.replace(/^(?!https:)/, 'http://')}/ui/#token=${token}`
   if (output.mode === 'json') output.json({ schema: 1, url })
   else output.line(url)
 }

@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import type { ApiError } from '../api.ts'
 import { Problem } from './loaded.tsx'
+import { WriteButton } from '../write-button.tsx'
 
 interface ConfirmProps {
   /** The text of the button, and of the one that confirms. */
@@ -32,9 +33,9 @@ export function Confirm({ label, question, children, action, onOpen, ...button }
   }
   return (
     <>
-      <button type="button" {...button} onClick={open}>
+      <WriteButton type="button" {...button} onClick={open}>
         {label}
-      </button>
+      </WriteButton>
       <dialog ref={dialog} aria-label={question} onClose={() => setState({})}>
         <div class="stack">
           <h2>{question}</h2>

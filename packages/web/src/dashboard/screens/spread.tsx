@@ -7,6 +7,7 @@ import { Spread as SpreadView } from '../../views/spread.tsx'
 import { type ApiError, request, usePoll } from '../api.ts'
 import { api } from './api-path.ts'
 import { Loaded } from './loaded.tsx'
+import { WriteButton } from '../write-button.tsx'
 
 /** A trace can overtake a new test message, so it is repeated while members have no record. */
 const RETRACE = { times: 3, afterMs: 700 }
@@ -45,9 +46,9 @@ export function Spread() {
   return (
     <Page title="Spread" description="When each member received a message, and from which member.">
       <form class="row" onSubmit={onSubmit}>
-        <button type="button" class="primary" onClick={() => void send()}>
+        <WriteButton type="button" class="primary" onClick={() => void send()}>
           Send a test message
-        </button>
+        </WriteButton>
         <Field label="Or enter a message id">
           <input
             required

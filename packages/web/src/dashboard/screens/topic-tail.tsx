@@ -7,6 +7,7 @@ import { ByteBudget, repeat } from '../polling.ts'
 import { token } from '../token.ts'
 import { api } from './api-path.ts'
 import { previewText } from './value.tsx'
+import { WriteButton } from '../write-button.tsx'
 
 const MAX_ENTRIES = 100
 /** The agent sends a line every second. */
@@ -59,7 +60,7 @@ export function TopicTail({ topic }: { readonly topic: string }) {
     <Card
       title="Live tail"
       description="Subscribes this agent, and shows up to 20 messages per second."
-      actions={<button onClick={() => setOn(!isOn)}>{isOn ? 'Stop tail' : 'Start tail'}</button>}
+      actions={<WriteButton onClick={() => setOn(!isOn)}>{isOn ? 'Stop tail' : 'Start tail'}</WriteButton>}
     >
       {problem !== '' && (
         <Banner tone="bad" title="The tail is interrupted, and misses messages.">

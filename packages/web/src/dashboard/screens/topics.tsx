@@ -12,6 +12,7 @@ import { Silent, surveyMs } from './survey.tsx'
 import { Lookup } from './lookup.tsx'
 import { TopicTail } from './topic-tail.tsx'
 import { useRates } from './use-rates.ts'
+import { WriteButton } from '../write-button.tsx'
 
 /** The topics of the cluster, or one of them. */
 export function Topics() {
@@ -176,9 +177,9 @@ function Publish({ topic }: { readonly topic: string }) {
           <textarea rows={4} value={payload} onInput={({ currentTarget }) => setPayload(currentTarget.value)} />
         </Field>
         <div class="row">
-          <button class="primary" disabled={state.isBusy === true}>
+          <WriteButton class="primary" disabled={state.isBusy === true}>
             Publish
-          </button>
+          </WriteButton>
         </div>
       </form>
       {error && <Problem error={error} />}

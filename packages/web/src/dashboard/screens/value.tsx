@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks'
 import { bytes } from '../../views/format.ts'
 import { Empty, Field } from '../../views/parts.tsx'
 import { Confirm } from './confirm.tsx'
+import { WriteButton } from '../write-button.tsx'
 
 /** Returns the start of a value as text. Binary values become pairs of hexadecimal digits. */
 export function previewText({ text, isBinary, isTruncated }: Preview): string {
@@ -85,9 +86,9 @@ export function KeyEditor({ name, value, actions, onChange, children }: EditorPr
   if (value === undefined)
     return (
       <Empty title="This key does not exist.">
-        <button class="primary" onClick={start}>
+        <WriteButton class="primary" onClick={start}>
           Create
-        </button>
+        </WriteButton>
       </Empty>
     )
   // A text area would turn carriage returns into line feeds.
@@ -96,9 +97,9 @@ export function KeyEditor({ name, value, actions, onChange, children }: EditorPr
     <>
       {children}
       <div class="row">
-        <button disabled={!isEditable} onClick={start}>
+        <WriteButton disabled={!isEditable} onClick={start}>
           Edit
-        </button>
+        </WriteButton>
         <Confirm
           label="Delete"
           class="danger"
