@@ -145,7 +145,8 @@ export class Acl {
   tokenNameOf(request: Pick<ConsulRequest, 'query' | 'headers'>, access: OwnTokens): string | undefined {
     const token = tokenOf(request)
     if (token === '') return undefined
-    return (access.hasToken(token) ? OWNER : this.#tokens.get(sha256(token))?.remote)?.tokenName
+    const role = access.roleOf(token)
+    return (role === undefined ? this.#tokens.get(sha256(token))?.remote : BY_ROLE[role])?.tokenName
   }
 
   /** @throws ConsulError 403 for an unknown token. */

@@ -2,8 +2,8 @@ import type { DemoAction, DemoResponse } from 'hearsay-agent/internal'
 import { useState } from 'preact/hooks'
 import { Badge, Banner, Card } from '../views/parts.tsx'
 import { href } from '../views/route.ts'
-import { STATUS_TONES } from '../views/status.ts'
 import { Table } from '../views/table.tsx'
+import { toneOf } from '../views/status.ts'
 import { cluster } from './feed.ts'
 import { type ApiError, isDemo, request } from './request.ts'
 import { type Poll, usePoll } from './use-poll.ts'
@@ -26,7 +26,7 @@ export function DemoPanel() {
   if (data === undefined) return null
   const status = ({ name }: DemoAgent) => {
     const member = cluster.value?.members.find((one) => one.name === name)
-    return member === undefined ? 'unknown' : <Badge tone={STATUS_TONES[member.status]}>{member.status}</Badge>
+    return member === undefined ? 'unknown' : <Badge tone={toneOf(member.status)}>{member.status}</Badge>
   }
   return (
     <Card title="Demo cluster" description="Kill or pause a process, and watch the others detect it.">

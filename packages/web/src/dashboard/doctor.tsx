@@ -1,7 +1,7 @@
 import type { CheckResult, LatestDoctorResponse, Verdict } from 'hearsay-agent'
 import { count, duration } from '../views/format.ts'
 import { Badge, Banner, Card, Empty } from '../views/parts.tsx'
-import type { Tone } from '../views/status.ts'
+import { type Tone, toneOf } from '../views/status.ts'
 import { type Poll, request } from './api.ts'
 import { MemberLink } from './screens/member-parts.tsx'
 import { WriteButton } from './write-button.tsx'
@@ -20,14 +20,14 @@ const BANNERS: Readonly<Record<string, string>> = {
 }
 
 function isProblem({ verdict }: CheckResult): boolean {
-  return verdict === 'failed' || verdict === 'warning'
+  return verdict !== 'ok' && verdict !== 'unknown'
 }
 
 /** Shows the most serious findings across the page. */
 export function DoctorBanners({ checks }: { readonly checks: readonly CheckResult[] }) {
-  const serious = checks.filter((result) => isProblem(result) && result.check in BANNERS)
+  const serious = checks.filter((result) => isProblem(result) && Object.hasOwn(BANNERS, result.check))
   return serious.map(({ check, verdict, advice }) => (
-    <Banner key={check} tone={TONES[verdict]} title={BANNERS[check]}>
+    <Banner key={check} tone={toneOf(verdict, TONES)} title={BANNERS[check]}>
       {advice}.
     </Banner>
   ))
@@ -36,7 +36,8 @@ export function DoctorBanners({ checks }: { readonly checks: readonly CheckResul
 /** Lists the results of `hearsay doctor`, with the problems first. */
 export function DoctorCard({ poll }: { readonly poll: Poll<LatestDoctorResponse> }) {
   const { data, error, refresh } = poll
-  const checks = Object.keys(TONES).flatMap((kind) => data?.checks.filter(({ verdict }) => verdict === kind) ?? [])
+  const rank = ({ verdict }: CheckResult): number => Object.keys(TONES).indexOf(verdict)
+  const checks = data?.checks.toSorted((a, b) => rank(a) - rank(b)) ?? []
   const age = duration(Math.ceil(((data?.ageMs ?? 0) + poll.ageMs + 1) / 1000) * 1000)
   const checkAgain = (): void => void request(DOCTOR_PATH, { method: 'POST' }).then(refresh, refresh)
   const problems = checks.filter(isProblem)
@@ -83,7 +84,7 @@ function Findings({ label, checks }: { readonly label: string; readonly checks: 
     <ul class="findings" aria-label={label}>
       {checks.map(({ check, verdict, message, advice }) => (
         <li>
-          <Badge tone={TONES[verdict]}>{verdict === 'unknown' ? 'skipped' : verdict}</Badge>
+          <Badge tone={toneOf(verdict, TONES)}>{verdict === 'unknown' ? 'skipped' : verdict}</Badge>
           <div>
             <b>{check}:</b> {message}
             {advice !== null && <p class="note">{linkAdvice(advice)}.</p>}

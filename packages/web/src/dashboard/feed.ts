@@ -65,13 +65,15 @@ export function followFeed(): void {
 
 function apply(response: FeedResponse, members: Map<string, Member>): void {
   const { name, address, version, uptimeMs, partition, counts, hasMore, isReset } = response
+  const [changed, gone] = [response.members ?? [], response.removed ?? []]
   const previous = cluster.peek()
   const last = isReset ? undefined : previous
   const samples = previous?.name === name && previous.uptimeMs <= uptimeMs ? previous.traffic : []
   if (isReset) members.clear()
-  for (const member of response.members) members.set(member.name, member)
-  for (const removed of response.removed) members.delete(removed)
-  const isSame = last !== undefined && response.members.length + response.removed.length === 0
+  for (const member of changed)
+    members.set(member.name, { ...member, name: member.name ?? '', tags: member.tags ?? {} })
+  for (const removed of gone) members.delete(removed)
+  const isSame = last !== undefined && changed.length + gone.length === 0
   const receivedAt = Date.now()
   feedError.value = undefined
   cluster.value = {
@@ -80,10 +82,10 @@ function apply(response: FeedResponse, members: Map<string, Member>): void {
     version,
     uptimeMs,
     partition,
-    counts,
+    counts: counts ?? {},
     hasMore,
     members: isSame ? last.members : [...members.values()].sort((a, b) => (a.name < b.name ? -1 : 1)),
-    transitions: [...response.transitions.toReversed(), ...(last?.transitions ?? [])].slice(0, MAX_TRANSITIONS),
+    transitions: [...(response.transitions ?? []).toReversed(), ...(last?.transitions ?? [])].slice(0, MAX_TRANSITIONS),
     traffic: [...samples, { ...response.traffic, uptimeMs, at: receivedAt }].slice(-MAX_SAMPLES),
     receivedAt,
   }

@@ -1,5 +1,5 @@
 import { render } from 'preact'
-import { Empty, Page } from '../views/parts.tsx'
+import { Boundary, Empty, Page } from '../views/parts.tsx'
 import { href, route } from '../views/route.ts'
 import { Shell } from '../views/shell.tsx'
 import { ConnectionBanner, Observer, PartitionBanners } from './banners.tsx'
@@ -18,7 +18,9 @@ function App() {
       ) : (
         <>
           <ConnectionBanner />
-          <PartitionBanners />
+          <Boundary>
+            <PartitionBanners />
+          </Boundary>
           <Screen />
         </>
       )}

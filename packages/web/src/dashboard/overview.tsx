@@ -3,7 +3,7 @@ import { Chart } from '../views/chart.tsx'
 import { count, duration, number, shorten, timeOfDay } from '../views/format.ts'
 import { Banner, Card, Empty, Page, Stat, Stats, Timeline } from '../views/parts.tsx'
 import { href } from '../views/route.ts'
-import type { Tone } from '../views/status.ts'
+import { lookUp, type Tone } from '../views/status.ts'
 import { type Cluster, cluster, usePoll } from './api.ts'
 import { list } from './banners.tsx'
 import { DemoPanel } from './demo-controls.tsx'
@@ -82,20 +82,22 @@ function ServicesBanner() {
   )
 }
 
-function describeHealth({ counts: { alive, suspect, failed }, partition }: Cluster): string {
-  const total = alive + suspect + failed
+function describeHealth({ counts, partition }: Cluster): string {
+  const { alive, suspect, failed, leaving: _leaving, left: _left, ...unknown } = counts
+  const others = Object.entries<number>({ suspect, ...unknown }).filter(([, size]) => size > 0)
+  const total = others.reduce((sum, [, size]) => sum + size, alive + failed)
   const forming = partition?.quorumStatus === 'forming' ? ' The cluster is still forming.' : ''
   if (total === 1 && alive === 1) return `This agent is the only live member.${forming}`
   if (alive === total) return `All ${count(total, 'member')} are alive.${forming}`
   const problems = [
     ...(failed > 0 ? [`${number(failed)} ${failed === 1 ? 'has' : 'have'} failed`] : []),
-    ...(suspect > 0 ? [`${number(suspect)} ${suspect === 1 ? 'is' : 'are'} suspect`] : []),
+    ...others.map(([status, size]) => `${number(size)} ${size === 1 ? 'is' : 'are'} ${status}`),
   ]
   return `Of ${count(total, 'member')}, ${problems.join(' and ')}.${forming}`
 }
 
 function toEntry({ sequence, at, type, name }: MemberTransition) {
-  const [tone, text] = EVENTS[type]
+  const [tone, text] = lookUp(EVENTS, type) ?? (['violet', type ?? 'changed'] as const)
   const member = type === 'reap' ? name : <a href={href(['members', name])}>{name}</a>
   return { key: sequence, time: timeOfDay(at), tone, text: [member, ` ${text}`] }
 }

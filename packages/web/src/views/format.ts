@@ -4,6 +4,7 @@ const TIME = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' })
 
 /** Formats a number with three significant digits, but keeps all digits before the point. */
 export function number(value: number): string {
+  if (typeof value !== 'number' || Number.isNaN(value)) return '–' // a field that a newer agent no longer sends
   return (Math.abs(value) >= 100 ? WHOLE : THREE_DIGITS).format(Math.abs(value) < 1e-6 ? 0 : value)
 }
 
@@ -23,7 +24,7 @@ export function duration(ms: number): string {
 
 /** Formats a size, such as "1.5 KiB". */
 export function bytes(size: number): string {
-  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, size)) / 10))
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, size || 0)) / 10))
   return quantity(size / 1024 ** power, ['B', 'KiB', 'MiB', 'GiB', 'TiB'][power] as string)
 }
 
@@ -49,5 +50,5 @@ export function timeOfDay(at: number): string {
 
 /** Shortens text for a canvas or a label, which cannot wrap it. */
 export function shorten(text: string, maxLength: number): string {
-  return text.length > maxLength ? `${text.slice(0, maxLength - 1)}…` : text
+  return text?.length > maxLength ? `${text.slice(0, maxLength - 1)}…` : text
 }

@@ -1,4 +1,4 @@
-import { type ComponentChildren, Fragment } from 'preact'
+import { Component, type ComponentChildren, Fragment } from 'preact'
 import { SHAPES, type Tone } from './status.ts'
 
 type Content = ComponentChildren
@@ -12,12 +12,30 @@ interface SectionProps {
   readonly children?: Content
 }
 
+/** Confines an error to its children, and tries again whenever its parent renders, for example with new data. */
+export class Boundary extends Component<{ readonly children?: Content }, { readonly failed?: object }> {
+  #reported = ''
+
+  override componentDidCatch(error: unknown): void {
+    if (String(error) !== this.#reported) reportError(new Error(`A panel could not be shown: ${String(error)}`))
+    this.#reported = String(error)
+    this.setState({ failed: this.props })
+  }
+
+  override render(): Content {
+    if (this.state.failed !== this.props) return this.props.children
+    return <Empty title="This part could not be shown">The agent may be newer than this page. Reload the page.</Empty>
+  }
+}
+
 /** A screen, with its heading. */
 export function Page({ title, children, ...rest }: SectionProps) {
   return (
     <>
       <Heading title={<h1>{title}</h1>} {...rest} />
-      {children}
+      {[children].flat().map((child) => (
+        <Boundary>{child}</Boundary>
+      ))}
     </>
   )
 }
@@ -27,7 +45,7 @@ export function Card({ title, children, ...rest }: Partial<SectionProps>) {
   return (
     <section class="card">
       {title !== undefined && <Heading title={<h2>{title}</h2>} {...rest} />}
-      {children}
+      <Boundary>{children}</Boundary>
     </section>
   )
 }

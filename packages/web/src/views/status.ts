@@ -19,6 +19,16 @@ export function pathOf(tone: Tone): Path2D {
   return new Path2D(SHAPES[tone])
 }
 
+/** Looks up a value from a response, which may come from a newer agent and be unknown. */
+export function lookUp<T>(table: Readonly<Record<string, T>>, key: string): T | undefined {
+  return Object.hasOwn(table, key) ? table[key] : undefined
+}
+
+/** Returns the tone of a status. An unknown status is violet. */
+export function toneOf(status: string, tones: Readonly<Record<string, Tone>> = STATUS_TONES): Tone {
+  return lookUp(tones, status) ?? 'violet'
+}
+
 /** The tone of each member status. */
 export const STATUS_TONES: Readonly<Record<MemberStatus, Tone>> = {
   alive: 'ok',

@@ -103,7 +103,7 @@ const GAP_REASONS: Readonly<Record<TopicGapLine['reason'], string>> = {
 /** Describes the messages that a subscriber has missed. */
 export function describeGap({ from, missed, reason }: TopicGapLine): string {
   const what = reason === 'unconfirmed' ? 'may have missed messages' : `missed ${missed ?? 'some'} messages`
-  return `${what}${from === null ? '' : ` from ${escapeForTerminal(from)}`}: ${GAP_REASONS[reason]}`
+  return `${what}${from === null ? '' : ` from ${escapeForTerminal(from)}`}: ${GAP_REASONS[reason] ?? escapeForTerminal(reason)}`
 }
 
 /** A newer agent may send event types that this CLI does not know. */

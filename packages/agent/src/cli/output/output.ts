@@ -36,7 +36,7 @@ export class Output {
    * @param style - Decorates cells, for example with colors. Applies to tables only.
    */
   rows(header: readonly string[], rows: readonly (readonly string[])[], style: CellStyle = plain): void {
-    const safe = rows.map((row) => row.map(escapeForTerminal))
+    const safe = rows.map((row) => row.map((cell) => escapeForTerminal(cell ?? '')))
     if (this.mode === 'tsv') for (const row of safe) this.line(row.join('\t'))
     else
       this.line(

@@ -2,6 +2,7 @@ import type { KvKeysResponse, KvValueResponse, SessionsResponse } from 'hearsay-
 import { Badge, Banner, Card, Details, Page } from '../../views/parts.tsx'
 import { href } from '../../views/route.ts'
 import { type Column, Table } from '../../views/table.tsx'
+import { lookUp } from '../../views/status.ts'
 import { request, usePoll } from '../api.ts'
 import { Confirm } from './confirm.tsx'
 import { KeyBrowser, pageQuery } from './key-browser.tsx'
@@ -19,7 +20,7 @@ const MAX_LOCKS = 5
 export function Kv() {
   const keys = usePoll<KvKeysResponse>(api('kv/keys', pageQuery()), 3000)
   return (
-    <Page title="KV" description={keys.data ? BACKENDS[keys.data.backend] : 'Consul-compatible keys.'}>
+    <Page title="KV" description={lookUp(BACKENDS, keys.data?.backend ?? '') ?? 'Consul-compatible keys.'}>
       {keys.data?.isComplete === false && (
         <Banner tone="warn">This agent is still receiving the keys of its peers, so some may be missing.</Banner>
       )}

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { duration } from '../../views/format.ts'
-import { Banner, Empty } from '../../views/parts.tsx'
+import { Banner, Boundary, Empty } from '../../views/parts.tsx'
 import type { ApiError, Poll } from '../api.ts'
 
 /** Renders the data of a poll. If the last request failed, it also shows why, and how old the data is. */
@@ -11,9 +11,20 @@ export function Loaded<T>({ poll, children }: { poll: Poll<T>; children?: (data:
       {error !== undefined && (
         <Problem error={error}>{data !== undefined && `The data below is ${duration(poll.ageMs)} old.`}</Problem>
       )}
-      {data === undefined ? error === undefined && <Empty>Loading…</Empty> : children?.(data)}
+      {data === undefined ? (
+        error === undefined && <Empty>Loading…</Empty>
+      ) : (
+        <Boundary>
+          <Deferred render={() => children?.(data)} />
+        </Boundary>
+      )}
     </>
   )
+}
+
+/** Renders inside a boundary, instead of in the boundary's parent. */
+function Deferred({ render }: { readonly render: () => ComponentChildren }) {
+  return render()
 }
 
 /** Explains a failed request. */

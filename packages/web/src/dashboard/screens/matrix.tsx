@@ -3,7 +3,7 @@ import { count, duration, number } from '../../views/format.ts'
 import { type Cell, Matrix as HeatMap } from '../../views/matrix.tsx'
 import { Banner, Card, Empty, Legend, Page } from '../../views/parts.tsx'
 import { navigate, route } from '../../views/route.ts'
-import { STATUS_TONES } from '../../views/status.ts'
+import { lookUp, STATUS_TONES, toneOf } from '../../views/status.ts'
 import { usePoll } from '../api.ts'
 import { Loaded } from './loaded.tsx'
 
@@ -22,7 +22,7 @@ const SOURCES = {
 /** The members’ views of each other, and their round-trip times. */
 export function Matrix() {
   const poll = usePoll<MatrixResponse>('/v1/hearsay/matrix', 2000)
-  const { rows = [], total = 0 } = poll.data ?? {}
+  const [rows, total] = [poll.data?.rows ?? [], poll.data?.total ?? 0]
   const missing = rows.filter(({ outcome }) => outcome === 'silent' || outcome === 'down').length
   return (
     <Page
@@ -65,7 +65,9 @@ function Views({ rows }: { readonly rows: readonly MatrixRow[] }) {
     const status = statuses[column] ?? null
     const via = relays[column] ?? []
     if (status === 'alive' && via.length > 0) return { tone: 'teal', text: `via ${via.join(', ')}` }
-    return NO_REPORT[outcome] ?? { tone: status === null ? 'violet' : STATUS_TONES[status], text: status ?? 'unknown' }
+    return (
+      lookUp(NO_REPORT, outcome) ?? { tone: status === null ? 'violet' : toneOf(status), text: status ?? 'unknown' }
+    )
   }
   return (
     <Card title="Views" description={`Compared ${count(responded.length, 'member')}: ${verdict}.`}>
@@ -98,7 +100,7 @@ function RoundTrips({ rows }: { readonly rows: readonly MatrixRow[] }) {
   const cell = (row: number, column: number): Cell | undefined => {
     const { outcome } = rows[row] as MatrixRow
     const ms = times[row]?.[column] ?? null
-    return ms === null ? NO_REPORT[outcome] : { tone: 'info', text: roughly(ms), level: ms / (maxMs || 1) }
+    return ms === null ? lookUp(NO_REPORT, outcome) : { tone: 'info', text: roughly(ms), level: ms / (maxMs || 1) }
   }
   const buttons = Object.keys(SOURCES).map((rtt) => (
     <button aria-pressed={rtt === source} onClick={() => navigate(['matrix'], { rtt }, { replace: true })}>

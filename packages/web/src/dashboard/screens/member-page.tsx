@@ -5,8 +5,8 @@ import { Chart } from '../../views/chart.tsx'
 import { count, timeOfDay } from '../../views/format.ts'
 import { Badge, Banner, Card, Details, Empty, Page, Timeline } from '../../views/parts.tsx'
 import { href } from '../../views/route.ts'
-import { STATUS_TONES, type Tone } from '../../views/status.ts'
 import { Table } from '../../views/table.tsx'
+import { type Tone, toneOf } from '../../views/status.ts'
 import { type Cluster, cluster, usePoll } from '../api.ts'
 import { DemoControls } from '../demo-controls.tsx'
 import { locationOf, MemberLink, StatusBadge, Tags, tagsOf } from './member-parts.tsx'
@@ -40,7 +40,11 @@ export function MemberPage({ name }: { readonly name: string }) {
   const poll = usePoll<WhyResponse>(api('why', { node: name }), explained === member?.status ? 10_000 : 1000)
   const why = poll.data
   useEffect(() => why && setExplained(why.member?.status), [why])
-  const entries = why?.timeline.map(({ at, type, text }) => ({ time: timeOfDay(at), tone: ENTRY_TONES[type], text }))
+  const entries = why?.timeline?.map(({ at, type, text }) => ({
+    time: timeOfDay(at),
+    tone: toneOf(type, ENTRY_TONES),
+    text,
+  }))
   return (
     <Page
       title={name}
@@ -53,7 +57,7 @@ export function MemberPage({ name }: { readonly name: string }) {
     >
       <Loaded poll={poll} />
       {why && (
-        <Banner tone={why.member === null ? 'muted' : STATUS_TONES[why.member.status]} title={why.conclusion}>
+        <Banner tone={why.member ? toneOf(why.member.status) : 'muted'} title={why.conclusion}>
           {why.advice} {why.isGuess && 'The cause is a guess, based on the history and on what other members report.'}
         </Banner>
       )}

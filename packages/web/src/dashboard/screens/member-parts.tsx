@@ -2,12 +2,12 @@ import type { Member, MemberStatus } from 'hearsay'
 import { shorten } from '../../views/format.ts'
 import { Badge } from '../../views/parts.tsx'
 import { href } from '../../views/route.ts'
-import { STATUS_TONES } from '../../views/status.ts'
 import type { Column } from '../../views/table.tsx'
+import { toneOf } from '../../views/status.ts'
 
 /** A member's status. Null is a member that is not in the list. */
 export function StatusBadge({ status }: { readonly status: MemberStatus | null }) {
-  return <Badge tone={status === null ? 'muted' : STATUS_TONES[status]}>{status ?? 'unknown'}</Badge>
+  return <Badge tone={status === null ? 'muted' : toneOf(status)}>{status ?? 'unknown'}</Badge>
 }
 
 /** A link to a member's page. */

@@ -1,4 +1,4 @@
-import type { Member, MemberStatus } from 'hearsay'
+import type { Member } from 'hearsay'
 import type { ProbesResponse } from 'hearsay-agent'
 import { duration, number } from '../../views/format.ts'
 import { Card, Page } from '../../views/parts.tsx'
@@ -19,7 +19,7 @@ function MemberList() {
   const { members, name: observer } = cluster.value as Cluster
   const wanted = route.value.query.get('status')
   const { data } = usePoll<ProbesResponse>('/v1/hearsay/probes', members.length > 100 ? 10_000 : 2000)
-  const acks = new Map(data?.members.map(({ name, lastAck }) => [name, lastAck]))
+  const acks = new Map(data?.members?.map(({ name, lastAck }) => [name, lastAck]))
   const rttOf = ({ name, status }: Member): number | undefined =>
     status === 'failed' || status === 'left' ? undefined : acks.get(name)?.rttMs
   const columns: Column<Member>[] = [
@@ -41,7 +41,7 @@ function MemberList() {
   ]
   const withStatus = (status: string | null): readonly Member[] =>
     status === null ? members : members.filter((member) => member.status === status)
-  const filters = [null, ...(Object.keys(STATUS_TONES) as MemberStatus[])]
+  const filters = [null, ...new Set([...Object.keys(STATUS_TONES), ...members.map(({ status }) => status)])]
     .filter((status) => status === wanted || withStatus(status).length > 0)
     .map((status) => (
       <button

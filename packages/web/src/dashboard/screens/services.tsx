@@ -5,6 +5,7 @@ import { count, number, quantity, shorten } from '../../views/format.ts'
 import { Badge, Banner, Card, Empty, Page, Stat, Stats } from '../../views/parts.tsx'
 import { href, route } from '../../views/route.ts'
 import { type Column, Table } from '../../views/table.tsx'
+import { toneOf } from '../../views/status.ts'
 import { cluster, usePoll } from '../api.ts'
 import { api } from './api-path.ts'
 import { Loaded } from './loaded.tsx'
@@ -77,7 +78,7 @@ function Service({ name }: { readonly name: string }) {
     {
       label: 'Health',
       value: ({ status }) => status,
-      render: ({ status }) => <Badge tone={TONES[status]}>{status}</Badge>,
+      render: ({ status }) => <Badge tone={toneOf(status, TONES)}>{status}</Badge>,
     },
     { label: 'Address', value: ({ address }) => address, render: ({ address }) => <span class="mono">{address}</span> },
     TAGS_COLUMN,
@@ -142,7 +143,7 @@ function Health({ isReady, countOf }: { isReady: boolean; countOf: (status: Heal
               label={LABELS[status]}
               value={number(total)}
               unit={total === 1 ? 'instance' : 'instances'}
-              tone={total > 0 ? TONES[status] : undefined}
+              tone={total > 0 ? toneOf(status, TONES) : undefined}
             />
           )
         })}
@@ -230,7 +231,8 @@ const SERVICE_COLUMNS: Column<ServicesResponse['services'][number]>[] = [
     render: (service) => (
       <span class="row">
         {STATUSES.map(
-          (status) => service[status] > 0 && <Badge tone={TONES[status]}>{quantity(service[status], status)}</Badge>,
+          (status) =>
+            service[status] > 0 && <Badge tone={toneOf(status, TONES)}>{quantity(service[status], status)}</Badge>,
         )}
       </span>
     ),
@@ -254,7 +256,7 @@ const CHECK_COLUMNS: Column<CheckSummary>[] = [
     label: 'Status',
     value: ({ status, isStale }) => (isStale ? 'stale' : status),
     render: ({ status, isStale }) => (
-      <Badge tone={isStale ? 'muted' : TONES[status]}>{isStale ? `stale, was ${status}` : status}</Badge>
+      <Badge tone={isStale ? 'muted' : toneOf(status, TONES)}>{isStale ? `stale, was ${status}` : status}</Badge>
     ),
   },
   {

@@ -22,7 +22,7 @@ export function Spread() {
   useEffect(() => setDraft(id), [id])
   useEffect(() => {
     const { retraces = 0 } = sent
-    if (trace?.id !== sent.id || retraces === 0 || trace?.noRecord.length === 0) return undefined
+    if (trace?.id !== sent.id || retraces === 0 || trace?.noRecord?.length === 0) return undefined
     const timer = setTimeout(() => {
       setSent({ ...sent, retraces: retraces - 1 })
       poll.refresh()

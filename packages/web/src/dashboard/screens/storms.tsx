@@ -16,8 +16,9 @@ export function Storms() {
   const rates = useRates(
     poll.data,
     ({ storm, packetsReceived, dropped }) => {
-      const invalid = Object.values(dropped).reduce((sum, total) => sum + total, 0) - (dropped['ERR_OVERLOADED'] ?? 0)
-      return { counters: new Map(Object.entries({ ...dropped, shed: storm.shed, packetsReceived, invalid })) }
+      const invalid =
+        Object.values(dropped ?? {}).reduce((sum, total) => sum + total, 0) - (dropped?.['ERR_OVERLOADED'] ?? 0)
+      return { counters: new Map(Object.entries({ ...dropped, shed: storm?.shed, packetsReceived, invalid })) }
     },
     300,
   )

@@ -116,6 +116,7 @@ function toEntry(line: TailLine): TimelineEntry[] {
     const what = missed === null ? 'Messages may be missing' : `${count(missed, 'message')} missing`
     return [{ time, tone: 'warn', text: `${what} from ${from ?? 'a publisher'} (${reason})` }]
   }
+  if (line.type !== 'message') return [{ time, tone: 'violet', text: (line as { type: string }).type }]
   const { id, from, payload } = line
   const text = (
     <>

@@ -26,7 +26,7 @@ function useTopics(name: string | undefined, maxSamples: number) {
   const read = ({ topics, answered, silent }: TopicsResponse) => ({
     epoch: JSON.stringify([answered, silent]),
     counters: new Map(
-      topics.flatMap(
+      (topics ?? []).flatMap(
         (one) =>
           [
             [`out ${one.name}`, one.published],
@@ -105,7 +105,7 @@ function Topic({ name }: { readonly name: string }) {
     { label: 'Published', values: rates.of(`out ${name}`) },
     { label: 'Received by all subscribers', values: rates.of(`in ${name}`), tone: 'teal' as const },
   ]
-  const { publishers = 0, subscribers = 0, published = 0, gaps = 0, blocked = 0 } = poll.data?.topics[0] ?? {}
+  const { publishers = 0, subscribers = 0, published = 0, gaps = 0, blocked = 0 } = poll.data?.topics?.[0] ?? {}
   const members = (total: number) => ({ value: number(total), unit: total === 1 ? 'member' : 'members' })
   return (
     <Page title={name} description={description} actions={<a href={href(['topics'])}>All topics</a>}>

@@ -4,10 +4,10 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { count, duration, number, shorten } from '../../views/format.ts'
 import { Card, Details, Empty, Field, Legend, Page } from '../../views/parts.tsx'
 import { navigate, route } from '../../views/route.ts'
-import { STATUS_TONES } from '../../views/status.ts'
 import { type Column, Table, TableView } from '../../views/table.tsx'
 import { reducedMotion } from '../../views/theme.ts'
 import { Topology as Picture, type TopologyNode } from '../../views/topology.tsx'
+import { STATUS_TONES, toneOf } from '../../views/status.ts'
 import { type Cluster, cluster, usePoll } from '../api.ts'
 import { DemoControls } from '../demo-controls.tsx'
 import { locationOf, MEMBER_COLUMNS, MemberLink, StatusBadge } from './member-parts.tsx'
@@ -29,13 +29,13 @@ export function Topology() {
   const targetsOf = (member: Member): RecentProbe[] => probes?.filter(({ from }) => from === member.name) ?? []
   const sourcesOf = (member: Member): RecentProbe[] => probes?.filter(({ to }) => to === member.name) ?? []
   const describeTargets = (member: Member): string =>
-    data?.responded.includes(member.name) === true
+    data?.responded?.includes(member.name) === true
       ? describeProbes(targetsOf(member))
-      : data?.silent.includes(member.name) === true
+      : data?.silent?.includes(member.name) === true
         ? 'no response'
         : 'not reported'
   const columns: Column<Member>[] = [...MEMBER_COLUMNS, { label: 'Recently probed', render: describeTargets }]
-  const isSampled = data !== undefined && data.responded.length < data.total
+  const isSampled = data !== undefined && data.responded?.length < data.total
   return (
     <Page
       title="Topology"
@@ -120,7 +120,7 @@ function LivePicture({ members, probes, selected, isAnimated }: PictureProps) {
       const location = locationOf(member)
       const group =
         location === undefined ? (hasZones ? 'No zone' : '') : `${member.zone ? 'Zone' : 'Region'} ${location}`
-      return { name, status, tone: STATUS_TONES[status], marked: self, group }
+      return { name, status, tone: toneOf(status), marked: self, group }
     }
     return { nodes: members.map(toNode), indexes: new Map(members.map(({ name }, i) => [name, i])) }
   }, [members])
