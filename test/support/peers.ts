@@ -22,6 +22,7 @@ const DEBIAN_PEERS = [
   'bind9-dnsutils',
   'spin',
   'patroni',
+  'mmdebstrap',
 ] as const
 
 /** The programs that Debian does not package, with the versions that the tests were written against. */
