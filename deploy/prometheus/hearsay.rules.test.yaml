@@ -21,6 +21,19 @@ tests:
       - { series: 'hearsay_store_quarantined_keys{job="a",instance="1",store="s"}', values: '0x120' }
       - { series: 'hearsay_quarantined_members{job="a",instance="1"}', values: '0x120' }
       - { series: 'hearsay_quarantines_total{job="a",instance="1",result="prevented"}', values: '2x120' }
+      - { series: 'up{job="a",instance="1"}', values: '1x120' }
+      - { series: 'up{job="other",instance="9"}', values: '0x120' }
+      - { series: 'hearsay_build_info{job="a",instance="1"}', values: '1x120' }
+      - { series: 'hearsay_service_critical_ratio{job="a",instance="1",service="web"}', values: '0.1x120' }
+      - { series: 'hearsay_dns_responses_total{job="a",instance="1",code="SERVFAIL"}', values: '0+1x120' }
+      - { series: 'hearsay_dns_responses_total{job="a",instance="1",code="NOERROR"}', values: '0+100x120' }
+      - { series: 'hearsay_dns_rate_limited_total{job="a",instance="1"}', values: '9x120' }
+      - { series: 'hearsay_dns_dropped_total{job="a",instance="1",reason="too_many_connections"}', values: '0x120' }
+      - { series: 'hearsay_federation_up{job="a",instance="1",datacenter="b"}', values: '0x120' }
+      - { series: 'hearsay_federation_up{job="a",instance="2",datacenter="b"}', values: '1x120' }
+      - { series: 'hearsay_finding{job="a",instance="1",code="ERR_STRONG_STORE"}', values: '1 1 stale' }
+      - { series: 'hearsay_certificate_expiry_timestamp_seconds{job="a",instance="1"}', values: '9000000x120' }
+      - { series: 'hearsay_key_usage_ratio{job="a",instance="1",pool="lan"}', values: '0.1x120' }
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 100m }
 
@@ -47,6 +60,20 @@ tests:
       - { series: 'hearsay_store_quarantined_keys{job="a",instance="1",store="s"}', values: '3x120' }
       - { series: 'hearsay_quarantined_members{job="a",instance="1"}', values: '1x120' }
       - { series: 'hearsay_quarantines_total{job="a",instance="1",result="prevented"}', values: '0+1x120' }
+      - { series: 'up{job="a",instance="3"}', values: '1 0x120' }
+      - { series: 'hearsay_build_info{job="a",instance="3"}', values: '1 stale' }
+      - { series: 'hearsay_service_critical_ratio{job="a",instance="1",service="web"}', values: '1x120' }
+      - { series: 'hearsay_service_critical_ratio{job="a",instance="1",service="db"}', values: '0.5x120' }
+      - { series: 'hearsay_dns_responses_total{job="a",instance="1",code="SERVFAIL"}', values: '0+10x120' }
+      - { series: 'hearsay_dns_responses_total{job="a",instance="1",code="NOERROR"}', values: '0+10x120' }
+      - { series: 'hearsay_dns_rate_limited_total{job="a",instance="1"}', values: '0+600x120' }
+      - { series: 'hearsay_dns_dropped_total{job="a",instance="1",reason="too_many_connections"}', values: '0x120' }
+      - { series: 'hearsay_federation_up{job="a",instance="1",datacenter="b"}', values: '0x120' }
+      - { series: 'hearsay_finding{job="a",instance="1",code="ERR_STRONG_STORE"}', values: '1x120' }
+      - { series: 'hearsay_finding{job="a",instance="1",code="ERR_DISK_FULL"}', values: '1x120' }
+      - { series: 'hearsay_certificate_expiry_timestamp_seconds{job="a",instance="1"}', values: '9000000x120' }
+      - { series: 'hearsay_https_certificate_expiry_timestamp_seconds{job="a",instance="1"}', values: '90000x120' }
+      - { series: 'hearsay_key_usage_ratio{job="a",instance="1",pool="lan"}', values: '0.6x120' }
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 4m }
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -65,6 +92,16 @@ tests:
           - { labels: '{alertname="HearsayStoreQuarantine"}', value: 1 }
           - { labels: '{alertname="HearsayMemberQuarantined"}', value: 1 }
           - { labels: '{alertname="HearsayQuarantineLimit"}', value: 1 }
+          - { labels: '{alertname="HearsayAgentDown"}', value: 1 }
+          - { labels: '{alertname="HearsayServiceDown"}', value: 1 }
+          - { labels: '{alertname="HearsayServiceDegraded"}', value: 1 }
+          - { labels: '{alertname="HearsayDnsFailures"}', value: 1 }
+          - { labels: '{alertname="HearsayDnsOverloaded"}', value: 1 }
+          - { labels: '{alertname="HearsayFederationDown"}', value: 1 }
+          - { labels: '{alertname="HearsayStrongStoreUnavailable"}', value: 1 }
+          - { labels: '{alertname="HearsayDiskFailure"}', value: 1 }
+          - { labels: '{alertname="HearsayCertificateExpires"}', value: 1 }
+          - { labels: '{alertname="HearsayKeyRotationDue"}', value: 1 }
     alert_rule_test:
       - alertname: HearsayStorm
         eval_time: 100m

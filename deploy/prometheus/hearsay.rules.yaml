@@ -1,4 +1,4 @@
-# Alerts for hearsay agents. The "job" label identifies the cluster.
+# Alerts for hearsay agents. The "job" label identifies the cluster. docs/guides/runbooks.md says how to respond.
 groups:
   - name: hearsay
     rules:
@@ -108,3 +108,83 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} would quarantine more members than it may'
           action: 'Run hearsay doctor there. If many members seem faulty, the fault is probably local.'
+
+      - alert: HearsayAgentDown
+        expr: up == 0 and on (job, instance) last_over_time(hearsay_build_info[1d])
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The agent {{ $labels.instance }} of {{ $labels.job }} cannot be scraped'
+          action: 'Run systemctl status hearsay on that host. If all agents are down, follow the runbook for a datacenter.'
+
+      - alert: HearsayServiceDown
+        expr: min by (job, service) (hearsay_service_critical_ratio) == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The service {{ $labels.service }} has no healthy instance in {{ $labels.job }}'
+          action: 'Run hearsay checks --service {{ $labels.service }} to see why each instance fails.'
+
+      - alert: HearsayServiceDegraded
+        expr: min by (job, service) (hearsay_service_critical_ratio) >= 0.3 < 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of the instances of {{ $labels.service }} are critical in {{ $labels.job }}'
+          action: 'Run hearsay checks --service {{ $labels.service }} to see why they fail.'
+
+      - alert: HearsayDnsFailures
+        expr: sum by (job, instance) (rate(hearsay_dns_responses_total{code="SERVFAIL"}[5m])) > 0.05 * sum by (job, instance) (rate(hearsay_dns_responses_total[5m]))
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} answers more than 5% of its DNS queries with SERVFAIL'
+          action: 'Run hearsay dns NAME there. The agent has not joined its cluster, or cannot reach the datacenter in the name.'
+
+      - alert: HearsayDnsOverloaded
+        expr: rate(hearsay_dns_rate_limited_total[5m]) + on (job, instance) rate(hearsay_dns_dropped_total{reason="too_many_connections"}[5m]) > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} turns away {{ $value | humanize }} DNS queries per second'
+          action: 'Set dnsServiceTtl so that clients cache, or raise dnsRateLimit if the traffic is legitimate.'
+
+      - alert: HearsayFederationDown
+        expr: max by (job, datacenter) (hearsay_federation_up) == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'No gateway of {{ $labels.job }} has a current copy of the datacenter {{ $labels.datacenter }}'
+          action: 'Run hearsay services --dc {{ $labels.datacenter }} for the reason. Check the other datacenter, the WAN port and the WAN key.'
+
+      - alert: HearsayStrongStoreUnavailable
+        expr: count by (job) (hearsay_finding{code="ERR_STRONG_STORE"}) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} agents of {{ $labels.job }} cannot use the strong store, so their locks and KV requests fail'
+          action: 'Run hearsay doctor for the reason. Restore the quorum of etcd, or start the agent with the embedded store.'
+
+      - alert: HearsayDiskFailure
+        expr: hearsay_finding{code=~"ERR_DISK_FULL|ERR_FILE|ERR_SNAPSHOT"}
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} cannot write to its data directory'
+          action: 'Run hearsay doctor there, and free space or repair the disk. The agent recovers without a restart.'
+
+      - alert: HearsayCertificateExpires
+        expr: hearsay_certificate_expiry_timestamp_seconds - time() < 7 * 86400 or hearsay_https_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A certificate of {{ $labels.instance }} expires within a week'
+          action: 'Run hearsay doctor there to see which one, and replace its files.'
+
+      - alert: HearsayKeyRotationDue
+        expr: max by (job, pool) (hearsay_key_usage_ratio) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The {{ $labels.pool }} key of {{ $labels.job }} has encrypted {{ $value | humanizePercentage }} of the messages that are safe for one key'
+          action: 'Run hearsay keys rotate, with --wan for the WAN pool.'

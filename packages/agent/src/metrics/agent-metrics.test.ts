@@ -50,6 +50,19 @@ describe('agent metrics', () => {
     })
   })
 
+  it('name the services with critical instances, and an unreachable strong store', async () => {
+    const services: NonNullable<AgentOptions['services']> = [
+      { name: 'web', id: 'web-1', checks: [{ ttlMs: 3_600_000, status: 'passing' }] },
+      { name: 'web', id: 'web-2', checks: [{ ttlMs: 3_600_000, status: 'critical' }] },
+      { name: 'db', checks: [{ ttlMs: 3_600_000, status: 'passing' }] },
+    ]
+    const agent = await start('a', { services, strongStore: { embedded: 'missing' } })
+    const finding = 'hearsay_finding{code="ERR_STRONG_STORE"}'
+    await waitUntil('the store is reported', async () => (await scrape(agent.httpAddress)).get(finding) === 1)
+    const samples = [...(await scrape(agent.httpAddress))].filter(([name]) => name.startsWith('hearsay_service_'))
+    expect(samples).toEqual([['hearsay_service_critical_ratio{service="web"}', 0.5]])
+  })
+
   it('measure propagation time once they are scraped', async () => {
     const [a, b] = [await start('a'), await start('b')]
     await b.node.join(a.node.address)

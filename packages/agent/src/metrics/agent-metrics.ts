@@ -1,6 +1,7 @@
 import type { HearsayNode } from 'hearsay'
 import type { DnsStats } from '../dns/dns-server.ts'
 import type { AdjustableLogger } from '../log/log-level.ts'
+import type { AgentNode } from '../options.ts'
 import { VERSION } from '../version.ts'
 import { Beacons } from './beacons.ts'
 import { FAMILIES, MEMBERLIST_CLIENT, HISTOGRAMS } from './families.ts'
@@ -27,7 +28,7 @@ export class AgentMetrics {
   readonly requests: RequestTimer = new RequestTimer()
   httpsExpiresAt: () => number | undefined = () => undefined
   wan: HearsayNode | undefined
-  readonly #node: HearsayNode
+  readonly #node: AgentNode
   readonly #dns: DnsStats
   readonly #compat: readonly CompatibleMetrics[]
   readonly #logger: Partial<AdjustableLogger> | undefined
@@ -36,7 +37,7 @@ export class AgentMetrics {
   #registry: Promise<SnapshotRegistry> | undefined
 
   constructor(
-    node: HearsayNode,
+    node: AgentNode,
     dns: DnsStats,
     compat: readonly CompatibleMetrics[] = [],
     logger?: Partial<AdjustableLogger>,
@@ -82,6 +83,8 @@ export class AgentMetrics {
       version: VERSION,
       stats: node.stats(),
       members: node.members(),
+      findings: node.findings(),
+      catalog: node.catalog.view,
       stores: node.stores(),
       partition: node.partition,
       keys: node.keys.ring.length,

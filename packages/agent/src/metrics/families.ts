@@ -47,6 +47,17 @@ export const FAMILIES: readonly MetricFamily[] = [
     'Log lines that were dropped, because the output was stalled or full.',
     (snapshot) => [[{}, snapshot.droppedLogLines]],
   ),
+  gauge('finding', 'Always 1 for each lasting fault that “hearsay doctor” reports on this node.', ({ findings }) =>
+    [...new Set(findings.map(({ code }) => code))].map((code) => [{ code }, 1]),
+  ),
+  // Every agent has the whole catalog, so a series for each healthy service would multiply with the cluster's size.
+  gauge('service_critical_ratio', 'Share of a service’s instances that are critical, if any is.', ({ catalog }) =>
+    [...catalog.services().keys()].flatMap((service) => {
+      const instances = catalog.instances(service)
+      const critical = instances.filter(({ status }) => status === 'critical').length
+      return critical === 0 ? [] : [[{ service }, critical / instances.length]]
+    }),
+  ),
   counter('dns_responses_total', 'DNS responses, by transport and response code.', ({ dns }) =>
     Object.entries(dns.responses).flatMap(([transport, counts]) =>
       Object.entries(counts).map(([code, count]): [Labels, number] => [{ transport, code }, count]),

@@ -1,5 +1,5 @@
-import type { DurationStats, Member, NodeStats, Partition, StoreInfo } from 'hearsay'
-import type { FederationStats } from 'hearsay/plugins'
+import type { DurationStats, Finding, Member, NodeStats, Partition, StoreInfo } from 'hearsay'
+import type { CatalogView, FederationStats } from 'hearsay/plugins'
 import type { DnsStats } from '../dns/dns-server.ts'
 import type { RequestTimes } from './request-times.ts'
 import type { StateChanges } from './state-changes.ts'
@@ -9,6 +9,8 @@ export interface MetricsSnapshot {
   readonly version: string
   readonly stats: NodeStats & { readonly federation?: FederationStats }
   readonly members: readonly Member[]
+  readonly findings: readonly Finding[]
+  readonly catalog: CatalogView
   readonly stores: readonly StoreInfo[]
   readonly partition: Partition | undefined
   /** The number of installed keys; 0 without encryption. */
