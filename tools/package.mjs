@@ -28,10 +28,12 @@ const COMPLETIONS = {
 /** Files that no program loads: declarations, source maps, native sources, and builds for musl. */
 const UNUSED_FILE = /\.(?:[cm]?ts|map|c|cpp|h|musl\.node)$/
 
+/** Until the agent has installed its signal handlers, SIGUSR1 would open Node.js's inspector. */
+const NODE_FLAGS = process.allowedNodeEnvironmentFlags.has('--disable-sigusr1') ? '--disable-sigusr1 ' : ''
 /** The launcher follows a symbolic link to itself. `exec` keeps the process id, so signals reach the agent. */
 const LAUNCHER = `#!/bin/sh
 lib=$(dirname "$(readlink -f "$0")")/../lib/hearsay
-exec "$lib/hearsay" "$lib/node_modules/hearsay-agent/dist/main.js" "$@"
+exec "$lib/hearsay" ${NODE_FLAGS}"$lib/node_modules/hearsay-agent/dist/main.js" "$@"
 `
 
 /** Writes the archive, the Debian package and their checksums to a folder. */

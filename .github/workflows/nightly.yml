@@ -22,5 +22,7 @@ jobs:
           node-version: '24'
       # The interop tests fetch Consul and Nomad from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
+      # The packages are tested in a Debian root.
+      - run: sudo apt-get install --yes debian-archive-keyring
       # The network namespace checks need root.
       - run: sudo --preserve-env env "PATH=$PATH" npm run nightly -- ${{ matrix.suite }}

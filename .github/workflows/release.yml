@@ -28,8 +28,31 @@ jobs:
           path: ${{ runner.temp }}/release
           overwrite: true
 
-  test:
+  # Each architecture needs its own runner: the packages contain the runner's Node.js and native modules.
+  package:
     needs: pack
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: '24'
+      - run: npm run package
+      - run: sudo apt-get install --yes ./dist/*.deb && /usr/bin/hearsay up --seconds 5
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release-${{ matrix.runner }}
+          path: dist
+          overwrite: true
+
+  test:
+    needs: [pack, package]
     uses: ./.github/workflows/test.yml
 
   # This job may publish, so it installs nothing and runs no code of a dependency.
@@ -115,5 +138,9 @@ jobs:
     steps:
       - uses: actions/download-artifact@v4
         with:
-          name: release
-      - run: gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" ./*.tgz --verify-tag --notes-file notes.md
+          pattern: release*
+          merge-multiple: true
+      - run: sha256sum --check ./*.sha256
+      - run: >-
+          gh release view "$GITHUB_REF_NAME" ||
+          gh release create "$GITHUB_REF_NAME" ./*.tgz ./*.tar.gz ./*.deb ./*.sha256 --verify-tag --notes-file notes.md

@@ -23,6 +23,8 @@ jobs:
           node-version: ${{ matrix.node }}
       # The interop tests fetch Consul and Nomad from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
+      # The packages are tested in a Debian root.
+      - run: sudo apt-get install --yes debian-archive-keyring
       # The network namespace tests need root.
       - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run
   image:

@@ -85,7 +85,7 @@ describe('the Prometheus rules', () => {
     }
   })
 
-  it('use only exported metrics, and each has a test', () => {
+  it('use only exported metrics, and each has a test and a runbook', () => {
     const { groups } = parse(read('prometheus/hearsay.rules.yaml')) as {
       groups: { rules: { alert: string; expr: string }[] }[]
     }
@@ -93,6 +93,8 @@ describe('the Prometheus rules', () => {
     expect(unknownMetrics(rules.map(({ expr }) => expr))).toEqual([])
     const tests = read('prometheus/hearsay.rules.test.yaml')
     expect(rules.filter(({ alert }) => !tests.includes(`alertname="${alert}"`))).toEqual([])
+    const runbooks = read('../docs/guides/runbooks.md')
+    expect(rules.filter(({ alert }) => !runbooks.includes(`\`${alert}\``))).toEqual([])
   })
 })
 

@@ -35,7 +35,10 @@ const BLOCK_CALL = /^ *block (\S+)(?: '(.*)')?$/gm
 const blocks = markdownBelow('.')
   .flatMap((page) => blocksOf(page, readFileSync(inProject(page), 'utf8')))
   .filter(({ language, mark }) => language === 'sh' && mark === '')
-const executable = blocks.filter((block) => executedPart(block).trim() !== '')
+/** The checks `package` and `runbooks` run these blocks, on hosts with systemd. */
+const needsSystemd = ({ page, code }: Block): boolean =>
+  page === 'docs/guides/runbooks.md' || (page === 'deploy/README.md' && /hearsay[-_]\*|^systemctl /m.test(code))
+const executable = blocks.filter((block) => executedPart(block).trim() !== '' && !needsSystemd(block))
 const scenarios = readFileSync(inProject('test/docs/scenarios.sh'), 'utf8')
 const functions = [...scenarios.matchAll(/^test_(\w+)\(\) \{\n([\s\S]*?)^\}/gm)]
 

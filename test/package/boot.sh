@@ -9,6 +9,7 @@ mount -o bind,ro proc/sys proc/sys
 mount -t sysfs -o ro sysfs sys
 mount -t cgroup2 cgroup2 sys/fs/cgroup
 mount -t tmpfs -o mode=755 tmpfs dev
+mkdir dev/pts && mount -t devpts -o newinstance,ptmxmode=666 devpts dev/pts && ln -s pts/ptmx dev/ptmx
 for device in null zero full random urandom; do cp -a "/dev/$device" dev/; done
 mkdir -p .old
 pivot_root . .old

@@ -1,24 +1,24 @@
 # Debian hosts with systemd, for the scenarios in this folder. Source it on a private machine, with the Debian root as $1.
 # The root has the packages in /packages, and the same package with a higher version in /packages/next.
 # Host N is named host-N and has the address 10.0.0.N. The machine itself has 10.0.0.254.
-set -euo pipefail
+set -eEuo pipefail
 root=$1
 declare -A init
 
 # Each service manager sees only its own cgroup.
 mkdir /run/cgroup && mount -t cgroup2 cgroup2 /run/cgroup
 cgroup=$(mktemp -d /run/cgroup/hearsay-test-XXXXXX)
-ip link add lan up type bridge
+ip link add lan up address 02:00:00:00:00:01 type bridge
 ip address add 10.0.0.254/24 dev lan
 
 clean_up() {
   if (($1 != 0)); then
     for n in "${!init[@]}"; do on "$n" journalctl -u hearsay -n 12 || true; done
-    echo "failed in line $2: $3"
+    echo "failed in the lines $2: $3"
   fi >&2
   remove_cgroup "$cgroup"
 }
-trap 'failed_line=$LINENO failed_command=$BASH_COMMAND' ERR
+trap 'failed_line="$LINENO ${BASH_LINENO[*]}" failed_command=$BASH_COMMAND' ERR
 trap 'clean_up $? "${failed_line-}" "${failed_command-}"' EXIT
 
 remove_cgroup() {
@@ -84,6 +84,7 @@ fragment() {
 block() {
   local code
   code=$(fragment "$2" "$3")
+  md5sum <<< "$code" >> /run/blocks
   on "$1" bash -eo pipefail -c "$code" >&2
 }
 

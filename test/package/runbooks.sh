@@ -14,7 +14,7 @@ add_host() {
   put "$1" current.key < "$2"
   put "$1" /etc/wan/key < /run/wan.key
   printf '%s\n' 'dataDir: /var/lib/hearsay' 'bind: 0.0.0.0:7946' 'monitor: 0.0.0.0:8590' 'keyFile: /etc/hearsay/key' \
-    'stores: [notes]' "${@:3}" | put "$1" hearsay.yaml
+    'stores: { notes: {} }' "${@:3}" | put "$1" hearsay.yaml
   runbook "$1" 'systemctl enable'
 }
 WEB="service: { name: web, port: 8080, check: { tcp: '10.0.0.254:8080', interval: 1s } }"
@@ -97,6 +97,9 @@ for file in kv.json notes.backup; do put 1 $file < "/run/$file"; done
 runbook 1 'kv import'
 has_data 4
 echo 'passed the restore of a backup'
+
+test "$(sort -u /run/blocks | wc -l)" = "$(grep -c '^```sh' "$project/docs/guides/runbooks.md")"
+echo 'passed every block of the page'
 
 await web on 5 hearsay services --dc paris
 while read -r command; do
