@@ -83,6 +83,8 @@ for n in 4 1; do boot $n; done
 runbook 4 'checks --status critical'
 for n in 1 4; do has_data $n; done
 await '^2$' listed 4
+await 'waits for host-6' on 1 hearsay doctor
+runbook 4 'host-6 --force'
 await web on 5 hearsay services --dc paris
 echo 'passed the recovery of a datacenter'
 

@@ -13,7 +13,7 @@ export function removeCommand(): Command {
     .description('remove a failed member that will not return, and wait until that has been broadcast')
     .argument('<NODE>', 'member name')
     .option('--prune', 'delete the member from all member lists immediately')
-    .option('--force', 'proceed even if the member appears alive; a live member refutes the removal')
+    .option('--force', 'proceed even if the member appears alive, or is not listed; a live member refutes the removal')
     .action(run)
   return examples(addClientOptions(command), ['hearsay remove web-3', 'hearsay remove web-3 --prune'])
 }

@@ -1,4 +1,3 @@
-import { HearsayError } from 'hearsay'
 import { bool, struct, text } from 'hearsay/internal'
 import type { RpcCommand } from '../command.ts'
 
@@ -14,11 +13,7 @@ export const forceLeave: RpcCommand<ForceLeaveRequest> = {
     ['Prune', bool],
   ]),
   run: async ({ agent }, { Node, Prune }) => {
-    try {
-      await agent.node.remove(Node, { prune: Prune, force: true })
-    } catch (error) {
-      if (!(error instanceof HearsayError) || error.code !== 'ERR_NO_SUCH_MEMBER') throw error
-    }
+    await agent.node.remove(Node, { prune: Prune, force: true })
     return {}
   },
 }

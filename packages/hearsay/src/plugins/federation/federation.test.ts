@@ -285,6 +285,17 @@ describe('a gateway that restarts', () => {
     expect(await count()).toBe('0')
   })
 
+  test.each([false, true])('gateways name the members that they wait for, until removed (prune: %s)', async (prune) => {
+    const { net, far, count } = await restartBoth()
+    const findings = () => far.gateways.flatMap(({ lan }) => lan.findings().map(({ message }) => message))
+    expect(await count()).toBe('ERR_NOT_CAUGHT_UP')
+    expect(findings().join()).toContain('waits for far-member')
+    await expect(far.gateways[0].lan.remove('far-member')).rejects.toMatchObject({ code: 'ERR_NO_SUCH_MEMBER' })
+    await net.settle(far.gateways[0].lan.remove('far-member', { force: true, prune }))
+    expect(await count()).toBe('0')
+    expect(findings()).toEqual([])
+  })
+
   test.each(['restarts', 'stays down'])(
     'a datacenter that has restarted serves within seconds if a member %s',
     async (fate) => {

@@ -5,6 +5,7 @@ import { parseIp } from '../../base/ip.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { Member } from '../../node/api.ts'
 import type { MissingMembers } from '../../protocols/sampling/rendezvous/witness.ts'
+import type { Finding } from '../../transport/ports.ts'
 import type { Catalog } from '../catalog/api.ts'
 import { trackMissingMembers } from '../rendezvous/missing-members.ts'
 import type { Context } from '../shared/context.ts'
@@ -38,6 +39,8 @@ export class ServingGuard {
   /** By member name: the pings in a row that have no answer yet. */
   #unanswered = new Map<string, number>()
   #isCutOff = false
+  /** The names of the silent witnesses for which the latest caller was refused. */
+  #awaited: readonly string[] = []
 
   /** @param maxWaitMs - When silent members are taken for failed. The callers' copies have expired by then. */
   constructor(context: Context, catalog: Catalog, maxWaitMs: number) {
@@ -48,6 +51,7 @@ export class ServingGuard {
     this.#missing = trackMissingMembers(context)
     // `catalog.isReady` waits for the members that the node has when it joins.
     context.hook('start', () => void context.node.ready.then(() => this.#readMembers(() => 0)))
+    context.diagnose(() => this.#findings())
   }
 
   /** The witnesses to send to a caller, this node first. */
@@ -92,27 +96,42 @@ export class ServingGuard {
       throw new HearsayError('ERR_NOT_CAUGHT_UP', `gateway ${node.name} does not have its datacenter's catalog yet`)
   }
 
+  #findings(): Finding[] {
+    const { host, membership, node } = this.#context
+    const names = this.#awaited.filter(
+      (name) => node.member(name) === undefined && !membership.serf.layer.hasLeft(name),
+    )
+    if (names.length === 0 || host.elapsed() - this.#startedAt >= this.#maxWaitMs) return []
+    const message = `this gateway has restarted, and waits for ${names.join(', ')} before it serves other datacenters`
+    const advice = 'Start those members, or run "hearsay remove NAME --force" for each that will not return'
+    return [{ code: 'ERR_NOT_CAUGHT_UP', message, advice }]
+  }
+
   #isInPoolOf(witnesses: readonly string[]): boolean {
+    this.#awaited = []
     const now = this.#context.host.elapsed()
     const isSettled = (instance = ''): boolean => now >= (this.#settledAt.get(instance) ?? Infinity)
     const uptimeMs = now - this.#startedAt
     if (witnesses.length === 0 || uptimeMs >= this.#maxWaitMs) return true
     if (witnesses.some((witness) => isSettled(witness.slice(0, 12)))) return true
     const gateways = this.#catalog.view.instances(GATEWAY_SERVICE).map(({ node }) => node.name)
-    let [silent, returned] = [0, 0]
+    const silent: string[] = []
+    let returned = 0
     for (const witness of witnesses) {
       const [, , address = '', name = ''] = WITNESS.exec(witness) ?? []
       const successor = this.#live.find((member) => member.name === name || member.address === address)
       if (successor !== undefined && !isSettled(successor.instance)) return false
-      if (successor === undefined) silent += Number(!this.#hasExited(witness, address, name))
-      else returned += Number(!gateways.includes(successor.name))
+      if (successor !== undefined) returned += Number(!gateways.includes(successor.name))
+      else if (!this.#hasExited(witness, address, name)) silent.push(name)
     }
     // A single witness was the only member. Other members that have returned show that the whole pool has restarted.
-    return uptimeMs >= SETTLE_MS && (silent === 0 || witnesses.length === 1 || returned > silent)
+    if (uptimeMs < SETTLE_MS) return false
+    if (witnesses.length > 1 && returned <= silent.length) this.#awaited = silent
+    return this.#awaited.length === 0
   }
 
   #hasExited(witness: string, address: string, node: string): boolean {
-    if (this.#exited.has(witness) || this.#context.node.member(node)?.status === 'left') return true
+    if (this.#exited.has(witness) || this.#context.membership.serf.layer.hasLeft(node)) return true
     if (address === '' || this.#tried.has(witness) || this.#tried.size >= 2 * MAX_WITNESSES) return false
     this.#tried.add(witness)
     const { host, port } = parseAddress(address)

@@ -7,6 +7,7 @@ import { copyPayload } from '../shared/payload.ts'
 import type { Plugin, PluginContext } from '../../node/plugin.ts'
 import { type CoordinateRejectedEvent, Coordinates } from '../../protocols/membership/coordinates/coordinates.ts'
 import { SERF_TAGS, type UserEvent } from '../../protocols/membership/serf/messages.ts'
+import { MAX_NAME_BYTES } from '../../protocols/membership/swim/limits.ts'
 import { deliveryLog } from './delivery-log.ts'
 import { EventSender } from './event-sender.ts'
 import { NameConflicts } from './name-conflicts.ts'
@@ -105,12 +106,13 @@ async function remove(
   checkOptionTypes(options, { prune: ['boolean'], force: ['boolean'] })
   const { prune = false, force = false } = options
   const { node, membership } = context
-  const member = node.member(name)
-  if (member === undefined) throw new HearsayError('ERR_NO_SUCH_MEMBER', `unknown member "${name}"`)
-  if (member.self) throw badOption(`cannot remove "${name}", which is this node: leave the cluster instead`)
-  if (!force && member.status !== 'left' && member.status !== 'failed') {
+  const member = node.member(checkString('a member name', name))
+  if (name === '' || utf8Length(name) > MAX_NAME_BYTES) throw badOption(`no member can have the name "${name}"`)
+  if (member === undefined && !force) throw new HearsayError('ERR_NO_SUCH_MEMBER', `unknown member "${name}"`)
+  if (member?.self === true) throw badOption(`cannot remove "${name}", which is this node: leave the cluster instead`)
+  if (!force && member?.status !== 'left' && member?.status !== 'failed') {
     const advice = 'make it leave, or use force if it hangs'
-    throw new HearsayError('ERR_MEMBER_ALIVE', `"${name}" is ${member.status}: ${advice}`)
+    throw new HearsayError('ERR_MEMBER_ALIVE', `"${name}" is ${member?.status}: ${advice}`)
   }
   await new Promise<void>((resolve) => {
     const finish = (): void => {

@@ -41,8 +41,8 @@ export interface SerfApi {
    * Marks a failed member as left throughout the cluster, so that members stop trying to reconnect to it. This is
    * Serf's `force-leave`. Resolves once the change has been gossiped.
    *
-   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER`; `ERR_MEMBER_ALIVE` for a live member without `force`; `ERR_BAD_OPTION`
-   *   for this node's own name; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_CLOSED`.
+   * @throws {HearsayError} Without `force`, `ERR_NO_SUCH_MEMBER`, or `ERR_MEMBER_ALIVE` for a live member;
+   *   `ERR_BAD_OPTION` for this node's own name; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_CLOSED`.
    * @example
    * await node.remove('web-3', { prune: true })
    */
@@ -111,8 +111,8 @@ export interface RemoveOptions {
   /** Whether to delete the member from every member list. Default: `false`, which lists it as `left` for 24 hours. */
   readonly prune?: boolean
   /**
-   * Whether to remove a member that appears alive. If it really is alive, it refutes the removal and stays. Default:
-   * `false`.
+   * Whether to remove a member that appears alive, or that this node has not seen since it started. If the member
+   * really is alive, it refutes the removal and stays. Default: `false`.
    */
   readonly force?: boolean
 }

@@ -80,6 +80,11 @@ export class SerfMemberTable {
     )
   }
 
+  /** Returns whether the buffered intent of this unknown member is a leave. */
+  hasLeaveIntent(node: string): boolean {
+    return this.#intents.get(node)?.leaving === true
+  }
+
   /** Returns whether an intent for this unknown member can be buffered. */
   hasRoomForIntent(node: string): boolean {
     return this.#intents.size < MAX_INTENTS || this.#intents.has(node)

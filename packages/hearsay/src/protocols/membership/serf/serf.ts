@@ -129,6 +129,12 @@ export class Serf implements Layer<SerfMessage> {
     return entry === undefined ? undefined : snapshot(entry)
   }
 
+  /** Returns whether a member has left or has been removed, even if this node has never listed it. */
+  hasLeft(node: string): boolean {
+    const entry = this.#members.get(node)
+    return entry === undefined ? this.#pruned.has(node) || this.#members.hasLeaveIntent(node) : entry.status === 'left'
+  }
+
   /** The Lamport times of the next intent, event and query. */
   get clocks(): { readonly member: number; readonly event: number; readonly query: number } {
     return { member: this.#memberClock.time, event: this.#eventClock.time, query: this.queries.clock.time }
