@@ -92,10 +92,12 @@ echo 'passed the recovery of a datacenter'
 for n in 1 4; do on $n systemctl stop hearsay; done
 for n in 1 4; do on $n sh -c 'rm -r /var/lib/hearsay' && put $n /etc/hearsay/key < /run/paris.key; done
 put 1 /etc/wan/key < /run/wan.key
+echo 'wanJoin: [10.0.0.5]' | put 1 /etc/hearsay/wan.yaml
 for n in 1 4; do on $n systemctl start hearsay; done
 await 'host-4.*alive' on 1 hearsay members
 on 1 sh -c '! hearsay kv get app/color'
 for file in kv.json notes.backup; do put 1 $file < "/run/$file"; done
+runbook 1 'host-6 --force'
 runbook 1 'kv import'
 has_data 4
 echo 'passed the restore of a backup'
