@@ -52,9 +52,7 @@ async function replay(input: {
     ({ message }) => message.includes('A panel could not') || problems.push(`${label}: ${message}`),
   )
   window.fetch = (path) => {
-    const url = String(path)
-      .slice(2)
-      .replace(/\?since=.*/, '')
+    const url = (path as string).slice(2).replace(/\?since=.*/, '')
     const isKnown = url in responses
     requests++
     const init = { status: isKnown ? 200 : 401, headers: { 'content-type': 'application/json' } }

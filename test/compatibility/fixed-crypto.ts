@@ -11,6 +11,11 @@ export class FixedCrypto extends NodeCrypto {
     return new Uint8Array(length).fill(7)
   }
 
+  /** A new instance has not advanced its nonce. */
+  override encrypt(...args: Parameters<NodeCrypto['encrypt']>): Uint8Array {
+    return NodeCrypto.prototype.encrypt.apply(new FixedCrypto(), args)
+  }
+
   override handshake(role: 'initiator' | 'responder', psk: Uint8Array, prologue: Uint8Array): NoiseHandshake {
     const key = Buffer.concat([Buffer.from(PKCS8_PREFIX, 'hex'), Buffer.alloc(32, role)])
     const privateKey = createPrivateKey({ key, format: 'der', type: 'pkcs8' })

@@ -16,8 +16,8 @@ afterAll(() => rmSync(root, { recursive: true }))
 /** A process whose standard error can be stalled. `read()` resumes the output, and returns all of it so far. */
 interface Output {
   readonly child: ChildProcess
-  stall(): void
-  read(): string
+  readonly stall: () => void
+  readonly read: () => string
 }
 
 function collect(stream: NodeJS.ReadableStream): () => string {
@@ -47,7 +47,10 @@ const OUTPUTS: Record<string, (command: string[], path: string) => Output> = {
     const child = spawn('script', ['--quiet', '--return', '--command', line, '/dev/null'])
     const read = collect(child.stdout)
     let isStopped = false
-    const stall = (): boolean => (isStopped = true) && child.stdin.write('\x13') // Ctrl-S
+    const stall = (): void => {
+      isStopped = true
+      child.stdin.write('\x13') // Ctrl-S
+    }
     const resume = (): string => {
       if (isStopped) child.stdin.write('\x11') // Ctrl-Q
       isStopped = false
@@ -66,7 +69,11 @@ const OUTPUTS: Record<string, (command: string[], path: string) => Output> = {
       isFull = false
       return readFileSync(path, { encoding: 'utf8', flag: 'a+' })
     }
-    return { child, stall: () => (isFull = true) && limit('1000'), read }
+    const stall = (): void => {
+      isFull = true
+      limit('1000')
+    }
+    return { child, stall, read }
   },
 }
 

@@ -26,8 +26,10 @@ export async function runScenario(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const missing = (['mmdebstrap', ...peers] as const).find((peer) => findPeer(peer) === undefined)
-  if (missing !== undefined) return void report.skip(missingPeer(missing))
-  if (networkNamespacePrefix().length === 0) return void report.skip('cannot create namespaces (requires root)')
+  if (missing !== undefined || networkNamespacePrefix().length === 0) {
+    report.skip(missing === undefined ? 'cannot create namespaces (requires root)' : missingPeer(missing))
+    return undefined
+  }
   const [mmdebstrap = '', ...programs] = (['mmdebstrap', ...peers] as const).map((peer) => findPeer(peer) ?? '')
   const script = inProject(`test/package/${name}.sh`)
   const root = mkdtempSync(join(tmpdir(), 'hearsay-debian-'))

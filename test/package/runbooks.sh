@@ -83,8 +83,9 @@ for n in 4 1; do boot $n; done
 runbook 4 'checks --status critical'
 for n in 1 4; do has_data $n; done
 await '^2$' listed 4
-await 'waits for host-6' on 1 hearsay doctor
+await 'waits for .*host-6' on 1 hearsay doctor
 runbook 4 'host-6 --force'
+on 4 hearsay remove host-2 --force >&2 # london may not have heard that it left
 await web on 5 hearsay services --dc paris
 echo 'passed the recovery of a datacenter'
 
@@ -98,6 +99,7 @@ await 'host-4.*alive' on 1 hearsay members
 on 1 sh -c '! hearsay kv get app/color'
 for file in kv.json notes.backup; do put 1 $file < "/run/$file"; done
 runbook 1 'host-6 --force'
+on 1 hearsay remove host-2 --force >&2
 runbook 1 'kv import'
 has_data 4
 echo 'passed the restore of a backup'

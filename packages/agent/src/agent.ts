@@ -87,7 +87,14 @@ export class Agent implements AsyncDisposable {
   #leaving: Promise<LeaveResult> | undefined
 
   /** @internal Use `createAgent()`. */
-  constructor(options: AgentOptions, node: AgentNode, log: RecentLog, saved: SavedServices, unlock: () => Promise<void>, wan?: HearsayNode) {
+  constructor(
+    options: AgentOptions,
+    node: AgentNode,
+    log: RecentLog,
+    saved: SavedServices,
+    unlock: () => Promise<void>,
+    wan?: HearsayNode,
+  ) {
     this.#unlock = unlock
     this.#options = options
     this.node = node

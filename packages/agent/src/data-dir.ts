@@ -36,7 +36,9 @@ export async function openDataDir(path: string, datacenter = 'dc1'): Promise<{ c
     await lock?.close()
     const error = fileError(cause, path)
     const problem = PROBLEMS[(error.cause as NodeJS.ErrnoException | undefined)?.code ?? ''] ?? PROBLEMS[error.code]
-    throw problem === undefined ? error : new HearsayError(error.code, `the data directory ${path} ${problem}`, { cause })
+    throw problem === undefined
+      ? error
+      : new HearsayError(error.code, `the data directory ${path} ${problem}`, { cause })
   }
 }
 

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import { HearsayError } from 'hearsay'
 import { errorMessage } from 'hearsay/internal/base'
 import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
+import type { Role } from '../consul/acl.ts'
 import { checkHttps } from '../http/https.ts'
 import { checkListenAddress } from '../listen-address.ts'
 import type { AgentOptions } from '../options.ts'
@@ -31,9 +32,6 @@ export function checkAccess(options: AgentOptions): void {
   if (monitor !== undefined) checkListenAddress('monitor', monitor, true)
   if (rpc !== false) checkListenAddress('rpc', rpc, rpcAuthKey !== undefined || insecureRpc === true)
 }
-
-/** What a token of the agent allows: everything, or only what the dashboard reads. */
-export type Role = 'owner' | 'reader'
 
 /** Decides which HTTP and RPC clients may use an agent. A configured credential overrides an `insecure` option. */
 export class AgentAccess {

@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto'
 import { HearsayError } from 'hearsay'
 import { checkOptionTypes } from 'hearsay/internal'
-import type { Role } from '../access/agent-access.ts'
 import { type AclResource, ConsulError, type ConsulRequest, type Permissions } from './route.ts'
+
+/** What a token of the agent allows: everything, or only what the dashboard reads. */
+export type Role = 'owner' | 'reader'
 
 /**
  * Who may use the Consul-compatible API. A rule is `RESOURCE:NAME:ACCESS`, such as `service:web:write`. An empty name

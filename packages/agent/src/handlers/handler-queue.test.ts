@@ -48,6 +48,13 @@ describe('HandlerQueue', () => {
     expect(drain(queue)).toEqual(['user 1', 'user 2', 'user 4'])
   })
 
+  it('keeps member events through a flood of user events', () => {
+    const queue = new HandlerQueue(2)
+    queue.push(change('member-failed', 'a'), true)
+    for (const ltime of [1, 2, 3]) queue.push(user('deploy', ltime), true)
+    expect(drain(queue)).toEqual(['member-failed a', 'user 3'])
+  })
+
   it('drops and counts the oldest events when full', () => {
     const queue = new HandlerQueue(2)
     for (const ltime of [1, 2, 3, 4]) queue.push(user('deploy', ltime), true)

@@ -1,7 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Agent, type AgentOptions, createAgent } from '../agent.ts'
 import type { HandlerOptions } from './handler-options.ts'
@@ -48,7 +48,7 @@ describe('event handlers', () => {
     expect(output()).toBe('member-join member-join a x y  \nb\t127.0.0.1\tweb\\t1\tn=2,role=web\\t1\n')
     b.node.sendEvent('de\0ploy $(id)', 'v42')
     await waitUntil('the handler runs for the event', () => output().includes('v42'))
-    expect(output()).toContain('user user a x y de\\0ploy $(id) \nv42\n')
+    expect(output()).toContain('user user a x y de\\u0000ploy $(id) \nv42\n')
   })
 
   it('receive JSON with format: json', async () => {
@@ -97,6 +97,42 @@ describe('event handlers', () => {
       { runs: 1, failures: 1, lastExitCode: 1 },
       { runs: 1, failures: 0 },
     ])
+  })
+
+  it('receive no control characters in names', async () => {
+    const a = await start('a', { handlers: [writing('printf %s "$SERF_USER_EVENT"; cat', { on: 'member-join,user' })] })
+    const b = await start('b', { tags: { role: 'web\rdb\x1b[2J' } })
+    await b.node.join(a.node.address)
+    b.node.sendEvent('one\ntwo', 'end')
+    await waitUntil('the handler has run twice', () => output().includes('web') && output().includes('end'))
+    expect(output()).toContain('\tweb\\u000ddb\\u001b[2J\t')
+    expect(output()).toContain('one\\u000atwo')
+  })
+
+  it.runIf(process.platform === 'linux')('inherit neither secrets nor the files of stores', async () => {
+    for (const name of ['HEARSAY_KEY', 'CREDENTIALS_DIRECTORY', 'NOTIFY_SOCKET']) vi.stubEnv(name, 'top-secret')
+    onTestFinished(() => void vi.unstubAllEnvs())
+    const handlers = [writing('env; ls -l /proc/self/fd; echo THE END')]
+    const a = await start('a', { handlers, dataDir: join(folder, 'data'), stores: { carts: {} } })
+    a.node.sendEvent('deploy')
+    await waitUntil('the handler has run', () => output().includes('THE END'))
+    expect(
+      output()
+        .split('\n')
+        .filter((line) => /top-secret|\.mdb/.test(line)),
+    ).toEqual([])
+  })
+
+  it('do not run for a query whose deadline has passed in the queue', async () => {
+    const gate = join(folder, 'gate')
+    const a = await start('a', { handlers: [writing(`echo $SERF_EVENT; until [ -e ${gate} ]; do sleep 0.05; done`)] })
+    a.node.sendEvent('block')
+    await waitUntil('the handler is busy', () => output() !== '')
+    for await (const _ of a.node.query('late', '', { ack: false, timeoutMs: 50 }));
+    a.node.sendEvent('last')
+    writeFileSync(gate, '')
+    await waitUntil('the queue is empty', () => output().split('user').length === 3)
+    expect([output(), a.info().handlers[0]?.dropped]).toEqual(['user\nuser\n', 1])
   })
 
   it('are killed when the agent stops', async () => {

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { FastifyInstance } from 'fastify'
-import type { AgentAccess, Role } from '../access/agent-access.ts'
+import type { AgentAccess } from '../access/agent-access.ts'
+import type { Role } from '../consul/acl.ts'
 import { randomToken } from '../access/tokens.ts'
 import { identityQuery } from './bodies.ts'
 import { RequestError } from './request-error.ts'

@@ -3,7 +3,6 @@ import type { Socket } from 'node:net'
 import { type SecureContextOptions, TLSSocket } from 'node:tls'
 import { HearsayError, type NodeWarning } from 'hearsay'
 import { checkOptionTypes, type Credentials, readAuthorities, readCredentials, WatchedFiles } from 'hearsay/internal'
-import type { AgentOptions } from '../options.ts'
 
 /** The paths of the PEM files for HTTPS. They are loaded again when they are replaced, and by `agent.reload()`. */
 export interface HttpsFiles {
@@ -19,7 +18,13 @@ export interface HttpsFiles {
 export const TLS_HANDSHAKE = 0x16
 
 /** Validates `https` and its files. @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_BAD_CERTIFICATE`. */
-export function checkHttps({ https, httpsTls }: AgentOptions): void {
+export function checkHttps({
+  https,
+  httpsTls,
+}: {
+  https?: string | undefined
+  httpsTls?: HttpsFiles | undefined
+}): void {
   if (https === undefined && httpsTls === undefined) return
   checkOptionTypes({ https, httpsTls }, { https: ['string'], httpsTls: ['object'] })
   if (https === undefined || httpsTls?.cert === undefined || httpsTls.key === undefined)

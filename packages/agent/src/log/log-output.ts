@@ -64,7 +64,8 @@ export class LogOutput {
   #writeNow(): string | undefined {
     try {
       // Each time, because other processes that share the pipe or terminal can change the mode.
-      ;(process.stderr as { _handle?: { setBlocking?(isBlocking: boolean): void } })._handle?.setBlocking?.(false)
+      const handle = Reflect.get(process.stderr, '_handle') as { setBlocking?(isBlocking: boolean): void } | undefined
+      handle?.setBlocking?.(false)
       while (this.#fill()) this.#unwritten = this.#unwritten.subarray(writeSync(STDERR, this.#unwritten))
       return undefined
     } catch (error) {

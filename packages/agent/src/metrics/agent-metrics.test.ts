@@ -40,7 +40,7 @@ describe('agent metrics', () => {
       hearsay_may_write: expect.any(Number) as number,
       process_start_time_seconds: expect.any(Number) as number,
     })
-    expect(samples.get('hearsay_messages_received_total{type="swim_push_pull",transport="stream"}')).toBe(1)
+    expect(samples.get('hearsay_messages_received_total{type="swim_push_pull",transport="stream"}')).toBe(2) // a join reads first
     const theirs = await scrape(b.httpAddress)
     expect(theirs.get('hearsay_push_pull_duration_seconds_count{result="answered"}')).toBe(1)
     expect(theirs.get('hearsay_push_pull_duration_seconds_bucket{result="answered",le="+Inf"}')).toBe(1)

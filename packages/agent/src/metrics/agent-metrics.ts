@@ -1,7 +1,7 @@
 import type { HearsayNode } from 'hearsay'
+import type { CatalogApi } from 'hearsay/plugins'
 import type { DnsStats } from '../dns/dns-server.ts'
 import type { AdjustableLogger } from '../log/log-level.ts'
-import type { AgentNode } from '../options.ts'
 import { VERSION } from '../version.ts'
 import { Beacons } from './beacons.ts'
 import { FAMILIES, MEMBERLIST_CLIENT, HISTOGRAMS } from './families.ts'
@@ -28,7 +28,7 @@ export class AgentMetrics {
   readonly requests: RequestTimer = new RequestTimer()
   httpsExpiresAt: () => number | undefined = () => undefined
   wan: HearsayNode | undefined
-  readonly #node: AgentNode
+  readonly #node: HearsayNode & CatalogApi
   readonly #dns: DnsStats
   readonly #compat: readonly CompatibleMetrics[]
   readonly #logger: Partial<AdjustableLogger> | undefined
@@ -37,7 +37,7 @@ export class AgentMetrics {
   #registry: Promise<SnapshotRegistry> | undefined
 
   constructor(
-    node: AgentNode,
+    node: HearsayNode & CatalogApi,
     dns: DnsStats,
     compat: readonly CompatibleMetrics[] = [],
     logger?: Partial<AdjustableLogger>,

@@ -26,7 +26,7 @@ const ALGORITHMS: Readonly<Record<number, CipherGCMTypes>> = { 16: 'aes-128-gcm'
 
 /** The cryptographic primitives of `node:crypto`. */
 export class NodeCrypto implements HostCrypto {
-  /** Counts up from a random start, which makes a collision far less likely than random nonces do. See docs/decisions/0025. */
+  /** Counts up from a random start, which makes a collision far less likely than random nonces do. See docs/decisions/0024. */
   readonly #nonce = this.randomBytes(NONCE_BYTES)
 
   randomBytes(length: number): Uint8Array {
@@ -34,12 +34,13 @@ export class NodeCrypto implements HostCrypto {
   }
 
   encrypt(key: Uint8Array, plain: Uint8Array, aad: Uint8Array): Uint8Array {
-    const nonce = this.#nextNonce()
+    const nonce = this.#nonce
     const cipher = createCipheriv(algorithmFor(key), key, nonce)
     cipher.setAAD(aad)
     const encrypted = Buffer.allocUnsafe(HEADER_BYTES + plain.length + TAG_BYTES)
     encrypted[0] = VERSION
     encrypted.set(nonce, 1)
+    this.#incrementNonce()
     encrypted.set(cipher.update(plain), HEADER_BYTES)
     cipher.final()
     encrypted.set(cipher.getAuthTag(), encrypted.length - TAG_BYTES)
@@ -81,13 +82,12 @@ export class NodeCrypto implements HostCrypto {
     return (message, signature) => verify(null, message, key, signature)
   }
 
-  #nextNonce(): Uint8Array {
+  #incrementNonce(): void {
     const nonce = this.#nonce
     for (let i = NONCE_BYTES - 1; i >= 0; i--) {
       nonce[i] = (nonce[i] as number) + 1
       if (nonce[i] !== 0) break
     }
-    return nonce
   }
 }
 

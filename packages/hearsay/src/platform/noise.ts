@@ -17,7 +17,7 @@ import { plainView } from './plain-view.ts'
 const PROTOCOL_NAME = 'Noise_NNpsk0_25519_AESGCM_SHA256'
 const DH_BYTES = 32
 const TAG_BYTES = 16
-/** The ciphertext after which a direction gets a new key: 2^26 blocks, and at most 2^26 records. See docs/decisions/0025. */
+/** The ciphertext after which a direction gets a new key: 2^26 blocks, and at most 2^26 records. See docs/decisions/0024. */
 const REKEY_BYTES = 2 ** 30
 const EMPTY = new Uint8Array(0)
 

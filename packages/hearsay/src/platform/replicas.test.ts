@@ -87,7 +87,13 @@ describe('replicas with the same options', () => {
     await expect(b.store('flags', { durable: join(root, 'flags') })).rejects.toMatchObject({ code: 'ERR_BUSY' })
     await Promise.all(open.map((node) => node.close()))
     expect(JSON.parse(readFileSync(keyring, 'utf8'))).toEqual([oldKey, newKey])
-    expect(readdirSync(folder).sort()).toEqual(['keyring', 'snapshot', `snapshot.${ports[1]}`, `snapshot.${ports[2]}`])
+    expect(readdirSync(folder).sort()).toEqual([
+      'keyring',
+      'keyring.history',
+      'snapshot',
+      `snapshot.${ports[1]}`,
+      `snapshot.${ports[2]}`,
+    ])
   })
 
   it('reject a port count that is out of range', async () => {

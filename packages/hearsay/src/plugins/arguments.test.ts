@@ -256,7 +256,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
       sendEvent: [required(text('event', 'x'.repeat(2000))), PAYLOAD, options({ coalesce: FLAG })],
       query: [required(text('query', '_serf_conflict', 'x'.repeat(2000))), PAYLOAD, QUERY],
       remove: [
-        required(text('b', 'a', 'unknown')),
+        required(text('b', 'a', '', 'x'.repeat(2000))),
         { ...options({ prune: FLAG, force: FLAG }), valid: { force: true } },
       ],
       coordinate: [text('b')],

@@ -51,7 +51,7 @@ describe.each([
     await net.advance(120_000)
     expect(seen).toEqual([[CODE], [CODE]])
     expect([codes(prod), codes(staging)]).toEqual([[CODE], [CODE]])
-    expect((await ours.get('url'))?.text).toBe('prod')
+    expect(ours.get('url')?.text).toBe('prod')
     await net.fastForward(600_000)
     expect(codes(prod)).toEqual([])
   })

@@ -18,7 +18,7 @@ const NEWCOMER_QUERIES = /^_serf_(conflict|hearsay_seniority)$/
 
 /**
  * Keeps the traffic of other clusters from reaching the layers, and names this cluster in what the node sends. Serf and
- * memberlist ignore the name, and members that send none are accepted. See docs/decisions/0025.
+ * memberlist ignore the name, and members that send none are accepted. See docs/decisions/0024.
  */
 export class ClusterGuard {
   readonly #options: Pick<TransportOptions, 'directory' | 'host'>
@@ -47,7 +47,8 @@ export class ClusterGuard {
   /** Returns what may be delivered of a packet, or of the record in a hello. */
   filterPacket(from: PeerId, message: Message): Message | undefined {
     const { parts = [message], allowsChecksum } = message.tag === PACKET ? (message as Packet) : ({} as Partial<Packet>)
-    const stamp = (parts[0] as Stamped | undefined)?.cluster
+    const first: Stamped | undefined = parts[0]
+    const stamp = first?.cluster
     if (this.#refuse(from, stamp) !== undefined) return undefined
     const kept = parts.filter((part) => this.#admits(from, part, stamp !== undefined))
     if (kept.length === parts.length) return message

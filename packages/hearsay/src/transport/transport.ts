@@ -430,10 +430,11 @@ export class NodeTransport {
     this.#datagrams.read(bytes, this.#context.signer?.lastSender?.signer)
 
   #decodeBound({ bytes, dropCode }: BoundPacket): Message | undefined {
-    if (dropCode !== undefined) this.#context.drops.count(dropCode)
-    if (dropCode === 'ERR_REPLAYED') return undefined
-    const message = this.#connectionCodec.decode(bytes)
+    const message = dropCode === 'ERR_REPLAYED' ? undefined : this.#connectionCodec.decode(bytes)
     if (dropCode === undefined) return message
+    const isMalformed = message !== undefined && this.#connectionCodec.partError !== undefined
+    if (!isMalformed) this.#context.drops.count(dropCode) // each packet is counted once
+    if (message === undefined) return undefined
     return packet(partsOf(message).filter((part) => isRepeatable(part) || this.#accusesThisNode(part)))
   }
 

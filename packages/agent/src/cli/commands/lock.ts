@@ -31,8 +31,8 @@ async function run(key: string, command: string[], options: ClientOptions & { ti
   const lock = new ConsulLock(createContext(options).client, key)
   const giveUp = (): void => lock.cancel(new CliError(EXIT.timeout, `${lock.key} was not acquired in ${timeout}s`))
   const timer = timeout === undefined ? undefined : setTimeout(giveUp, timerMs(timeout))
-  const signals = { target: (_: NodeJS.Signals): void => lock.cancel(new CliError(EXIT.interrupted, 'interrupted')) }
-  const stopListening = onTerminationSignals((signal) => signals.target(signal))
+  let onSignal: (signal: NodeJS.Signals) => void = () => lock.cancel(new CliError(EXIT.interrupted, 'interrupted'))
+  const stopListening = onTerminationSignals((signal) => onSignal(signal))
   try {
     const token = await lock.acquire(`hearsay lock at '${lock.key}'`).finally(() => clearTimeout(timer))
     const env = { HEARSAY_FENCING_TOKEN: String(token), HEARSAY_LOCK_SESSION: lock.session, CONSUL_LOCK_HELD: 'true' }
@@ -40,7 +40,7 @@ async function run(key: string, command: string[], options: ClientOptions & { ti
       lock.signal,
       command,
       env,
-      (child) => (signals.target = (signal) => void child.kill(signal)),
+      (child) => (onSignal = (signal) => void child.kill(signal)),
     )
   } finally {
     await lock.release().catch((error: unknown) => {

@@ -121,7 +121,7 @@ function leaveOnSignals(
       async ([agent, isStop]) => {
         // A seed may have admitted the agent already, and must be known to be told of the leave.
         if (agent.node.members().length === 1) await Promise.race([agent.node.seedsTried, sleep(JOIN_WAIT_MS)])
-        await agent.leave({ restart: true, keepServices: !isStop })
+        return agent.leave({ restart: true, keepServices: !isStop })
       },
       () => {}, // reported by runAgent()
     )

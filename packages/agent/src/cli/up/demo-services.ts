@@ -2,7 +2,6 @@ import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { serveClients } from '../../http/serve-clients.ts'
 import { AgentClient } from '../agent-client.ts'
 import { fetchInstances } from '../catalog/catalog-client.ts'
 import type { LocalAgent } from './local-agent.ts'
@@ -61,6 +60,7 @@ export class DemoServices {
     const servers: Server[] = []
     this.#servers.set(node, servers)
     const register = async ({ name, check }: (typeof SERVICES)[number]): Promise<void> => {
+      const { serveClients } = await import('../../http/serve-clients.ts')
       const server = createServer()
       serveClients(server, { tokenNameOf: () => undefined, onEvicted: () => {} }, (_request, response) => {
         response.writeHead(name === 'web' && this.#broken.has(node) ? 503 : 200).end(`${name} on ${node}\n`)

@@ -2,7 +2,7 @@ import { instanceIn } from '../../node/metadata.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { KeyringManager } from './keyring-manager.ts'
 
-/** The messages that are safe under one key, with counted and with random nonces. See docs/decisions/0025. */
+/** The messages that are safe under one key, with counted and with random nonces. See docs/decisions/0024. */
 const MAX_MESSAGES = { hearsay: 2 ** 40, memberlist: 2 ** 32 }
 const WARNING_RATIO = 0.5
 /** The estimate is updated once in this many messages, so that no timer is needed. */

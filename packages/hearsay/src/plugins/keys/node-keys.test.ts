@@ -171,7 +171,9 @@ describe('node.keys.rotate', () => {
     const net = virtualNetwork()
     const nodes = await startCluster(net, 2, '/ring')
     net.disk(nodes[0]).fill()
-    await expect(rotate(net, nodes[1] as HearsayNode)).rejects.toThrow(/1 of 2 members .*: n0 .*ring: the disk is full/)
+    await expect(rotate(net, nodes[1] as HearsayNode)).rejects.toThrow(
+      /1 of 2 members .*: n0 .*ring\.history: the disk is full/,
+    )
     expect(nodes.map(({ keys }) => keys.ring)).toEqual([[old], [old]])
   })
 })

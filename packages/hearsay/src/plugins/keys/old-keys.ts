@@ -23,14 +23,15 @@ export function diagnoseOldKeys(context: PluginContext, keyring: Keyring): void 
  * Finishes a rotation for a node that was down after it had installed the new key. A peer that cannot decrypt a join
  * encrypts its refusal with the key that the cluster uses now.
  */
-export function followMissedRotation({ membership: { swim }, warn }: PluginContext, manager: KeyringManager): void {
+export function followMissedRotation(context: PluginContext, manager: KeyringManager): void {
+  const { swim } = context.membership
   swim.on('join-failed', ({ reason }) => {
     const key = manager.keyring.lastDecryptionKey
     if (key === undefined || !reason.endsWith(WRONG_KEY_REFUSAL) || swim.layer.liveCount > 1) return
     if (hashKey(key) !== manager.history.installed || manager.history.retired.includes(hashKey(key))) return
     const message =
       'the cluster has removed the primary key of this node, which switches to the key that it installed last'
-    warn({ code: 'ERR_OLD_KEY', message })
+    context.warn({ code: 'ERR_OLD_KEY', message })
     manager.change(useKey(key)).catch(() => {}) // the disk monitor reports the failure, and the next join tries again
   })
 }

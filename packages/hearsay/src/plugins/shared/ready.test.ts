@@ -72,7 +72,7 @@ describe.each(Object.entries(REPLICATED))('ready() of a %s', (feature, open) => 
       const handle = await open(newcomer, 'x')
       await expect(net.settle(handle.ready({ timeoutMs: 15_000 }))).rejects.toMatchObject({
         code: 'ERR_TIMEOUT',
-        message: expect.stringContaining(`unreachable: ${holder.name}`),
+        message: expect.stringContaining(`unreachable or run another version: ${holder.name}`),
       })
       expect(codesOf(newcomer)).toContain('ERR_NOT_CAUGHT_UP')
       net.resume(holder)

@@ -1,0 +1,68 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { LmdbStorage } from 'hearsay/internal'
+import { beforeEach, describe, expect, it } from 'vitest'
+import { type AgentOptions, createAgent } from './agent.ts'
+
+let dataDir = ''
+const start = (options: AgentOptions = {}) =>
+  createAgent({ name: 'a', bind: '127.0.0.1:0', http: false, dataDir, stores: { notes: {} }, ...options })
+
+/** The contents of all files, without those that LMDB uses for locking. */
+function contents(): Record<string, string> {
+  const files = readdirSync(dataDir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
+  const paths = files.map(({ parentPath, name }) => join(parentPath, name)).filter((path) => !/lock/.test(path))
+  return Object.fromEntries(paths.map((path) => [path, readFileSync(path, 'base64')]))
+}
+
+async function expectRefusal(options: AgentOptions, code: string, message: RegExp): Promise<void> {
+  const before = contents()
+  await expect(start(options)).rejects.toMatchObject({ code, message: expect.stringMatching(message) })
+  expect(contents()).toEqual(before)
+}
+
+async function expectData(): Promise<void> {
+  await using agent = await start()
+  expect((await agent.store('notes')).get('greeting')?.text).toBe('hello')
+}
+
+beforeEach(async () => {
+  dataDir = mkdtempSync(join(tmpdir(), 'hearsay-data-'))
+  await using agent = await start()
+  await (await agent.store('notes')).set('greeting', 'hello')
+  return () => rmSync(dataDir, { recursive: true })
+})
+
+describe('an agent refuses its data directory, and changes nothing in it,', () => {
+  it('if a newer version wrote it', async () => {
+    writeFileSync(join(dataDir, '.meta.json'), '{"format":2,"datacenter":"dc1"}')
+    await expectRefusal({}, 'ERR_UNSUPPORTED', /data directory .* newer hearsay .*: upgrade/)
+  })
+
+  it('if a newer version wrote a folder that the agent would open later', async () => {
+    const storage = await LmdbStorage.open(join(dataDir, '.strong-store'), { onFailure() {} })
+    await new Promise((resolve) => storage.write([['format', Uint8Array.of(2)]], () => resolve(undefined)))
+    await storage.close()
+    await expectRefusal({}, 'ERR_UNSUPPORTED', /\.strong-store was written by a newer hearsay/)
+  })
+
+  it('if it belongs to another datacenter', async () => {
+    await expectRefusal({ datacenter: 'staging' }, 'ERR_BAD_OPTION', /datacenter "dc1", but this agent is in "staging"/)
+    await expectData()
+  })
+
+  it('if its metadata is damaged', async () => {
+    writeFileSync(join(dataDir, '.meta.json'), '{"form')
+    await expectRefusal({}, 'ERR_CORRUPT', /\.meta\.json is damaged: remove it/)
+    rmSync(join(dataDir, '.meta.json'))
+    await expectData()
+  })
+
+  it('while another agent uses it', async () => {
+    const first = await start({ stores: {} })
+    await expect(start({ name: 'b', stores: {} })).rejects.toThrow(/in use by another agent/)
+    await first.close()
+    await expectData()
+  })
+})
