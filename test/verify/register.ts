@@ -19,7 +19,7 @@ if (file !== undefined) {
   it(check.title, { timeout: timeoutMs + 5000 }, async (context) => {
     const report = new CollectingReport()
     await check.run('small', report, AbortSignal.any([context.signal, AbortSignal.timeout(timeoutMs)]))
-    expect(report.failures).toEqual([])
+    expect(report.failures, report.failures[0]?.slice(0, 300)).toEqual([])
     if (report.skipped !== undefined) context.skip(report.skipped)
   })
 }

@@ -42,8 +42,8 @@ describe('agent metrics', () => {
     })
     expect(samples.get('hearsay_messages_received_total{type="swim_push_pull",transport="stream"}')).toBe(2) // a join reads first
     const theirs = await scrape(b.httpAddress)
-    expect(theirs.get('hearsay_push_pull_duration_seconds_count{result="answered"}')).toBe(1)
-    expect(theirs.get('hearsay_push_pull_duration_seconds_bucket{result="answered",le="+Inf"}')).toBe(1)
+    expect(theirs.get('hearsay_push_pull_duration_seconds_count{result="answered"}')).toBe(2)
+    expect(theirs.get('hearsay_push_pull_duration_seconds_bucket{result="answered",le="+Inf"}')).toBe(2)
     await waitUntil('both agree', async () => {
       const [one, other] = await Promise.all([scrape(a.httpAddress), scrape(b.httpAddress)])
       return one.get('hearsay_view_digest') === other.get('hearsay_view_digest')

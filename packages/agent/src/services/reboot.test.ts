@@ -75,11 +75,13 @@ async function createHost(options: AgentOptions = {}) {
 
 describe('a service that is down is never listed as passing', () => {
   it('after a reboot that was faster than failure detection', async () => {
-    const { first, stopApp, passingAfterStart } = await createHost({ swim: NEVER_FAILS })
+    const { observer, first, stopApp, passingAfterStart } = await createHost({ swim: NEVER_FAILS })
     await first.close()
     stopApp()
     host.boots++
     expect(await passingAfterStart()).toEqual([])
+    const outputs = (): string => JSON.stringify(observer.node.catalog.view.instances('tcp'))
+    await waitUntil('the first result is published', () => outputs().includes('refused'), { seen: outputs })
   })
 
   it('after a reboot of a host without a data directory, whose instances the others still hold', async () => {

@@ -170,7 +170,8 @@ export class RunningCheck {
     this.#latest = { status, output: truncate(output, maxBytes) }
     if (hasChanged) this.#restartDeregistration()
     else if (this.#latest.output === this.#published.output) return
-    const isFirstOutput = this.definition.type !== 'ttl' && this.#published.output === ''
+    const { output: shown } = this.#published
+    const isFirstOutput = shown === UNVERIFIED.output || (this.definition.type !== 'ttl' && shown === '')
     const waitMs = this.#publishedAt + this.#host.updateIntervalMs - performance.now()
     if (hasChanged || isUrgent || isFirstOutput || waitMs <= 0) this.#publish()
     else this.#cancel.output ??= setDeadline(waitMs, () => this.#publish())

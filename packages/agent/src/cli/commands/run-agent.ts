@@ -86,6 +86,8 @@ async function startAgent(options: AgentOptions): Promise<Agent> {
 const EXIT_CODES: Readonly<Record<string, number>> = {
   ERR_PORT_IN_USE: EXIT.failed,
   ERR_NO_ADVERTISE: EXIT.failed,
+  ERR_BUSY: EXIT.failed,
+  ERR_DISK_FULL: EXIT.failed,
   ERR_INSECURE_BIND: EXIT.refused,
 }
 
