@@ -28,8 +28,13 @@ const COMPLETIONS = {
 /** Files that no program loads: declarations, source maps, native sources, and builds for musl. */
 const UNUSED_FILE = /\.(?:[cm]?ts|map|c|cpp|h|musl\.node)$/
 
-/** Until the agent has installed its signal handlers, SIGUSR1 would open Node.js's inspector. */
-const NODE_FLAGS = process.allowedNodeEnvironmentFlags.has('--disable-sigusr1') ? '--disable-sigusr1 ' : ''
+/**
+ * Until the agent has installed its signal handlers, SIGUSR1 would open Node.js's inspector. Before Node.js 22.14, the
+ * inspector gets an address that no host has, and does not reveal its secret path over HTTP.
+ */
+const NODE_FLAGS = process.allowedNodeEnvironmentFlags.has('--disable-sigusr1')
+  ? '--disable-sigusr1 '
+  : '--inspect-port=192.0.2.0:0 --inspect-publish-uid=stderr '
 /** The launcher follows a symbolic link to itself. `exec` keeps the process id, so signals reach the agent. */
 const LAUNCHER = `#!/bin/sh
 lib=$(dirname "$(readlink -f "$0")")/../lib/hearsay

@@ -1,4 +1,6 @@
+import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -149,4 +151,16 @@ describe.concurrent('hearsay lock', () => {
     expect([lock.child.exitCode, lock.output]).toEqual([7, 'locked\n'])
     expect(await (await fetch(`http://${server.httpAddress}/v1/session/list`)).json()).toEqual([])
   })
+})
+
+it('reads a secret from a named pipe once, so that a reload does not wait for a writer', async (context) => {
+  const pipes = ['key', 'token'].map((name) => join(mkdtempSync(join(root, 'pipe-')), name))
+  for (const pipe of pipes) {
+    execFileSync('mkfifo', [pipe])
+    void writeFile(pipe, Buffer.alloc(32).toString('base64'))
+  }
+  const { agent, until } = launch(context, ['--key-file', pipes[0] as string, '--token-file', pipes[1] as string])
+  await until('it has started', () => agent.output.includes('agent started'))
+  agent.signal('SIGHUP')
+  await until('it has reloaded', () => agent.output.includes('configuration reloaded'))
 })

@@ -22,6 +22,10 @@ on 2 hearsay keys generate | tee /run/key | put 2 /etc/hearsay/key
 printf '%s\n' 'bind: 0.0.0.0:7946' 'keyFile: /etc/hearsay/key' | put 2 /etc/hearsay/cluster.yaml
 on 2 systemctl enable --now hearsay
 await 'host-2.*alive' on 2 hearsay members
+# SIGUSR1 opens no inspector, at any moment of the start.
+on 2 bash -c 'hearsay agent --bind 127.0.0.1:0 --http off --dns off & until grep -qs "^SigCgt:.*[2367abef]..$" /proc/$!/status
+  do :; done; for i in {1..100}; do kill -USR1 $!; sleep 0.005; done; kill $!; wait' 2> /run/early.log || true
+test "$(grep -c 'Debugger listening' /run/early.log)" = 0
 echo 'passed the archive'
 
 block 1 deploy/README.md 'apt-get install'

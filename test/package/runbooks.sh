@@ -20,6 +20,8 @@ add_host() {
 WEB="service: { name: web, port: 8080, check: { tcp: '10.0.0.254:8080', interval: 1s } }"
 GATEWAY=('wanBind: 0.0.0.0:8302' 'wanKeyFile: /etc/wan/key')
 add_paris() { add_host "$1" /run/paris.key 'datacenter: paris' "$WEB" "${@:2}"; }
+# London may not have heard that these were replaced.
+remove_earlier_hosts() { for name in host-2 host-3; do on "$1" hearsay remove $name --force >&2; done; }
 has_data() {
   await '^blue$' on "$1" hearsay kv get app/color
   await '^hello$' on "$1" hearsay store get greeting --store notes
@@ -83,9 +85,9 @@ for n in 4 1; do boot $n; done
 runbook 4 'checks --status critical'
 for n in 1 4; do has_data $n; done
 await '^2$' listed 4
-await 'waits for .*host-6' on 1 hearsay doctor
+await 'waits for host-' on 1 hearsay doctor
 runbook 4 'host-6 --force'
-on 4 hearsay remove host-2 --force >&2 # london may not have heard that it left
+remove_earlier_hosts 4
 await web on 5 hearsay services --dc paris
 echo 'passed the recovery of a datacenter'
 
@@ -99,7 +101,7 @@ await 'host-4.*alive' on 1 hearsay members
 on 1 sh -c '! hearsay kv get app/color'
 for file in kv.json notes.backup; do put 1 $file < "/run/$file"; done
 runbook 1 'host-6 --force'
-on 1 hearsay remove host-2 --force >&2
+remove_earlier_hosts 1
 runbook 1 'kv import'
 has_data 4
 echo 'passed the restore of a backup'

@@ -67,7 +67,7 @@ export class AgentServers {
       onEvicted: logEvictions(target.log),
       warn,
     }
-    this.tls = options.httpsTls && new Https(options.httpsTls, log)
+    this.tls = options.httpsTls && new Https(options.httpsTls, target.log)
     sourcesOf(target.node).push(() => (this.tls === undefined ? [] : certificateFindings(this.tls.files)))
     this.#api = options.http === false ? undefined : new HttpServer('http', addAll, intercept, clients)
     this.#https = this.tls && new HttpServer('https', addAll, intercept, clients, this.tls)

@@ -18,6 +18,7 @@ import {
   removeStoreFolder,
   storeFolder,
 } from './store-folders.ts'
+import { invitationsOf } from './store-invitations.ts'
 
 /** Options for a store that the agent opens. The store is persistent if the agent has a `dataDir`. */
 export type AgentStoreOptions = Omit<OpenStoreOptions, 'durable' | 'signal'>
@@ -54,14 +55,19 @@ export class AgentStores {
   readonly #settings: ReadonlyMap<string, AgentStoreOptions>
   readonly #opened = new Map<string, Slot>()
   readonly #removing = new Map<string, Promise<void>>()
+  readonly #synced = new WeakSet<ReplicatedStore>()
 
-  /** @param dataDir - The directory for persistent stores, or undefined to keep them in memory. */ readonly #synced =
-    new WeakSet<ReplicatedStore>()
-
+  /** @param dataDir - The directory for persistent stores, or undefined to keep them in memory. */
   constructor(node: HearsayNode, dataDir: string | undefined, stores: Readonly<Record<string, AgentStoreOptions>>) {
     this.#node = node
     this.#dataDir = dataDir
     this.#settings = new Map(Object.entries(stores))
+    invitationsOf(node).onOffer = (name) => this.use(name, (store) => store.ready())
+  }
+
+  /** Has the coming leave offer each store to other agents, if this agent has its only replica. */
+  offerAll(): void {
+    for (const [name, { isProvisional }] of this.#opened) if (!isProvisional) invitationsOf(this.#node).offer(name)
   }
 
   /** The store used by requests that name none: the only configured store if there is exactly one, otherwise "default". */

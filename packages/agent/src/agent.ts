@@ -318,7 +318,7 @@ export class Agent implements AsyncDisposable {
     checkOptionTypes(options, { restart: ['boolean'], keepServices: ['boolean'] })
     if (options.restart === true && this.#leaving === undefined && this.#closing === undefined)
       this.node.catalog.announceRestart({ keepServices: options.keepServices })
-    const result = await this.#leave()
+    const result = await this.#leave(options.restart)
     await this.close()
     return result
   }
@@ -367,8 +367,10 @@ export class Agent implements AsyncDisposable {
     return partition === undefined ? null : { ...partition.view, mayWrite: partition.mayWrite }
   }
 
-  #leave(): Promise<LeaveResult> {
+  #leave(isRestart = false): Promise<LeaveResult> {
     this.#readiness.leave()
+    const keepsData = isRestart && this.#options.dataDir !== undefined
+    if (this.#leaving === undefined && !keepsData) this.#stores.offerAll()
     const limit = { timeoutMs: this.#options.leaveTimeoutMs }
     const leave = async (): Promise<LeaveResult> =>
       (await Promise.all([this.node.leave(limit), this.wan?.leave(limit)]))[0]

@@ -4,6 +4,7 @@ import { sampleItems } from 'hearsay/internal/base'
 import { type Plugin, type PluginContext, rpc } from 'hearsay/plugins'
 
 const METHOD = 'hearsay.agent.open-store'
+const TAKE_METHOD = 'hearsay.agent.take-store'
 const INTERVAL_MS = 2000
 const FANOUT = 8
 /** An agent that needs longer still opens the store. */
@@ -14,10 +15,13 @@ const TIMEOUT_MS = 2000
  * nothing. Invitations spread like a rumor. New members are invited at once, and periodic invitations make up for losses.
  */
 export class StoreInvitations {
+  /** Called when a leaving agent has the only replica of a store that it does not spread. */
+  onOffer: (store: string) => Promise<unknown> = () => Promise.resolve()
   readonly #node: PluginContext['node']
   readonly #request: (member: string, store: string) => Promise<unknown>
   readonly #openers = new Map<string, () => Promise<unknown>>()
   readonly #spreading = new Set<string>()
+  readonly #offered = new Set<string>()
   #onStart = (): void => {}
   #timer: NodeJS.Timeout | undefined
 
@@ -25,12 +29,17 @@ export class StoreInvitations {
     const calls = context.use(rpc())
     const started = new Promise<void>((resolve) => (this.#onStart = resolve))
     this.#node = context.node
-    this.#request = (member, store) => calls.request(member, METHOD, store, { timeoutMs: TIMEOUT_MS })
+    this.#request = (member, store) =>
+      calls.request(member, this.#offered.has(store) ? TAKE_METHOD : METHOD, store, { timeoutMs: TIMEOUT_MS })
     calls.handle(METHOD, async (payload) => {
       await started
       const open = this.#openers.get(Buffer.from(payload).toString())
       if (open === undefined) throw new Error('this agent does not use that store')
       await open()
+    })
+    calls.handle(TAKE_METHOD, async (payload) => {
+      if (context.trust !== undefined) throw new Error('in strict mode, members cannot create stores on an agent')
+      await started.then(() => this.onOffer(Buffer.from(payload).toString()))
     })
     context.onEvent((event) => {
       if (event.type !== 'join') return
@@ -38,7 +47,9 @@ export class StoreInvitations {
         if (Math.random() * this.#node.members().length < FANOUT) void this.#send(store, [event.member.name])
     })
     // The handover needs a replica on another agent, which may have joined a moment ago.
-    context.hook('leave', async () => void (await Promise.all([...this.#spreading].map((store) => this.invite(store)))))
+    context.hook('leave', async () => {
+      await Promise.all([...this.#spreading, ...this.#offered].map((store) => this.invite(store)))
+    })
     context.hook('close', () => clearInterval(this.#timer))
   }
 
@@ -58,6 +69,11 @@ export class StoreInvitations {
     this.#spreading.add(store)
     this.#timer ??= setInterval(() => this.#spreading.forEach((each) => void this.invite(each, 1)), INTERVAL_MS).unref()
     void this.invite(store)
+  }
+
+  /** Offers a store to other agents when this one leaves, unless one has it open. */
+  offer(store: string): void {
+    if (this.peers(store).length === 0) this.#offered.add(store)
   }
 
   /** Invites random members that are not known to have the store open. Resolves to whether one accepted. */

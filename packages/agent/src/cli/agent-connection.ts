@@ -13,6 +13,8 @@ import { CliError, EXIT } from './exit-codes.ts'
 export interface ClientAccess {
   /** A file with a configured token. */
   readonly tokenFile?: string | undefined
+  /** A configured token, which is used if there is no file. */
+  readonly token?: string | undefined
   /** A directory to search for generated tokens before the default ones. */
   readonly tokenDir?: string | undefined
   /** Whether the server must prove that it has the token. Generated tokens are never sent without that. */
@@ -42,11 +44,12 @@ export interface RequestOptions {
 /** The server is not yet trusted when it sends its identity. */
 const MAX_IDENTITY_LENGTH = 4096
 
-/** Reads the client's access settings from `HEARSAY_TOKEN_FILE`, `HEARSAY_TOKEN_DIR` and `HEARSAY_HTTP_VERIFY`. */
+/** Reads the client's access settings from hearsay's variables, or else from Consul's. */
 export function accessFromEnvironment(): ClientAccess {
   const read = (name: string): string | undefined => (process.env[name] === '' ? undefined : process.env[name])
   return {
-    tokenFile: read('HEARSAY_TOKEN_FILE'),
+    tokenFile: read('HEARSAY_TOKEN_FILE') ?? read('CONSUL_HTTP_TOKEN_FILE'),
+    token: read('CONSUL_HTTP_TOKEN'),
     tokenDir: read('HEARSAY_TOKEN_DIR'),
     verify: !['no', 'false', 'off', '0'].includes(read('HEARSAY_HTTP_VERIFY') ?? ''),
   }
@@ -93,7 +96,7 @@ export class AgentConnection {
   async authenticate(signal?: AbortSignal): Promise<string | undefined> {
     const { tokenFile, tokenDir, verify, tls = {} } = this.#access
     if (this.#address.startsWith('https://')) this.#connect = await tlsConnector(tls)
-    const configured = tokenFile === undefined ? undefined : await readConfiguredToken(tokenFile)
+    const configured = tokenFile === undefined ? this.#access.token : await readConfiguredToken(tokenFile)
     if (!verify) return configured
     const challenge = randomToken()
     const response = await this.#request(`identity?challenge=${challenge}`, { signal }, {})
@@ -175,7 +178,11 @@ async function readConfiguredToken(path: string): Promise<string> {
   try {
     return (await readFile(path, 'utf8')).trim()
   } catch (cause) {
-    throw new CliError(EXIT.usage, `HEARSAY_TOKEN_FILE cannot be read: ${errorMessage(cause)}`, { cause })
+    throw new CliError(
+      EXIT.usage,
+      `HEARSAY_TOKEN_FILE or CONSUL_HTTP_TOKEN_FILE cannot be read: ${errorMessage(cause)}`,
+      { cause },
+    )
   }
 }
 

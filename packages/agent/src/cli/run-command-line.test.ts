@@ -35,6 +35,10 @@ describe('runCommandLine', () => {
     expect(await run(['go'], throwing(new TypeError('bug')))).toEqual(expected)
   })
 
+  it('does not repeat the value of an unknown option, which may be a key', async () => {
+    expect(await run(['go', "--encrypt=it's secret=="])).toEqual([2, "error: unknown option '--encrypt'\n"])
+  })
+
   it('exits with 2 for a usage error in a subcommand', async () => {
     expect(await run(['go', '--fast'])).toEqual([2, "error: unknown option '--fast'\n"])
   })

@@ -24,8 +24,13 @@ export function exitOnClosedOutput(): void {
 
 /** By default commander calls `process.exit()`, which skips cleanup and uses its own exit codes. */
 function throwInsteadOfExit(command: Command): void {
-  command.exitOverride()
+  command.exitOverride().configureOutput({ outputError: (text, write) => write(withoutValue(text)) })
   for (const child of command.commands) throwInsteadOfExit(child)
+}
+
+/** The value of a misspelled option may be a key. */
+function withoutValue(message: string): string {
+  return message.replace(/^(error: unknown option '[^=]*)=.*'/s, "$1'")
 }
 
 /** Prints an error to standard error and returns its exit code. */

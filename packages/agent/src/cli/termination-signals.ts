@@ -16,7 +16,7 @@ export function guardSignals(isAgent: boolean): void {
 
 /** A SIGUSR1 that arrived before the first line of JavaScript has opened the inspector already. */
 function closeInspector(): void {
-  const isWanted = /--inspect/.test([...process.execArgv, process.env['NODE_OPTIONS']].join(' '))
+  const isWanted = /--inspect(?!-port|-publish)/.test([...process.execArgv, process.env['NODE_OPTIONS']].join(' '))
   if (!isWanted && process.features.inspector) process.getBuiltinModule('node:inspector').close()
 }
 

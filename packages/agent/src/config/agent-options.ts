@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { ACCRUAL_DEFAULTS, type ProfileName, PROFILES, SERF_DEFAULTS, STORM_DEFAULTS } from 'hearsay'
 import { DIALECTS, TRANSPORTS } from 'hearsay/internal'
 import { PARTITION_DEFAULTS, REPUTATION_DEFAULTS } from 'hearsay/protocols'
@@ -18,6 +17,7 @@ import { readStores } from './read-stores.ts'
 import { readStrict } from './read-strict.ts'
 import { readStrongStore } from './read-strong-store.ts'
 import type { SettingsMap } from './values.ts'
+import { readConfiguredFile } from './read-file.ts'
 
 /**
  * Converts loaded settings to options for `createAgent()`.
@@ -170,7 +170,7 @@ function readSecret(settings: SettingsMap, setting: string): string | undefined 
 
 function readText(path: string, origin: string): string {
   try {
-    return readFileSync(path, 'utf8').trim()
+    return readConfiguredFile(path).trim()
   } catch (error) {
     throw new ConfigError(origin, `the key file cannot be read: ${error instanceof Error ? error.message : ''}`)
   }

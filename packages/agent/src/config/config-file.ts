@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorMessage } from 'hearsay/internal/base'
 import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, type Pair, parseDocument } from 'yaml'
@@ -12,6 +12,7 @@ import {
   type SourcedValue,
   unknownKeyMessage,
 } from './values.ts'
+import { readConfiguredFile } from './read-file.ts'
 
 /** Keeps a wrong path from exhausting memory. */
 const MAX_BYTES = 1 << 20
@@ -149,7 +150,7 @@ function readText(path: string): string {
   try {
     const { size } = statSync(path)
     if (size > MAX_BYTES) throw new ConfigError(path, `is ${size} bytes long, but the limit is ${MAX_BYTES}`)
-    return readFileSync(path, 'utf8')
+    return readConfiguredFile(path)
   } catch (error) {
     if (error instanceof ConfigError) throw error
     throw new ConfigError(path, `cannot be read: ${errorMessage(error)}`)

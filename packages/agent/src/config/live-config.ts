@@ -3,6 +3,7 @@ import type { AdjustableLogger } from '../log/log-level.ts'
 import type { Reconfigurable, ReloadResult } from '../options.ts'
 import { checkConfig } from './check-config.ts'
 import { type ConfigSources, loadConfig, type LoadedConfig } from './load-config.ts'
+import { refuseNewPipes } from './read-file.ts'
 import type { SettingsMap } from './values.ts'
 
 /** The settings that can change without a restart. */
@@ -48,6 +49,7 @@ export class LiveConfig {
   }
 
   async #reload(node: HearsayNode, logger: AdjustableLogger, target?: Reconfigurable): Promise<ReloadResult> {
+    refuseNewPipes()
     const { settings } = await loadConfig(this.#sources)
     const { options, log } = checkConfig(settings, 'the configuration')
     const changed = changedKeys(this.#running, settings)

@@ -1,9 +1,9 @@
-import { readFileSync } from 'node:fs'
 import { errorMessage } from 'hearsay/internal/base'
 import { Acl, type AclOptions, type AclToken } from '../consul/acl.ts'
 import { ConfigError } from './config-error.ts'
 import { settingValue } from './load-config.ts'
 import type { SettingsMap } from './values.ts'
+import { readConfiguredFile } from './read-file.ts'
 
 /** Parses and validates `acl` and `aclOpenLoopback`. The tokens of several files are combined. @throws {ConfigError} */
 export function readAcl(settings: SettingsMap): AclOptions | undefined {
@@ -39,5 +39,5 @@ function readToken(name: string, token: (AclToken & { readonly secretFile?: stri
     throw new Error(`acl: the token "${name}" needs either "secretFile" or "secretSha256"`)
   if (secretFile === undefined) return others
   if (typeof secretFile !== 'string') throw new Error(`acl: "secretFile" of the token "${name}" must be a path`)
-  return { ...others, secret: readFileSync(secretFile, 'utf8').trim() }
+  return { ...others, secret: readConfiguredFile(secretFile).trim() }
 }

@@ -1,9 +1,9 @@
-import { readFileSync } from 'node:fs'
 import type { StrictOptions } from 'hearsay'
 import { errorMessage } from 'hearsay/internal/base'
 import { ConfigError } from './config-error.ts'
 import { settingValue } from './load-config.ts'
 import type { SettingsMap } from './values.ts'
+import { readConfiguredFile } from './read-file.ts'
 
 /** Reads the settings of strict mode, and the files that they name. @throws {ConfigError} */
 export function readStrict(settings: SettingsMap): StrictOptions | undefined {
@@ -28,7 +28,7 @@ function readFile(settings: SettingsMap, key: string): { text: string; origin: s
   if (typeof value !== 'string') return undefined
   if (value.includes('hs-sec-')) throw new ConfigError(origin, `${key} must be the path of a file, not a private key`)
   try {
-    return { text: readFileSync(value, 'utf8'), origin }
+    return { text: readConfiguredFile(value), origin }
   } catch (error) {
     throw new ConfigError(origin, `the file cannot be read: ${errorMessage(error)}`)
   }

@@ -1,9 +1,9 @@
-import { readFileSync } from 'node:fs'
 import { errorMessage } from 'hearsay/internal/base'
 import type { StrongStoreOptions } from '../strong/options.ts'
 import { coerceSettings } from './coerce-settings.ts'
 import { ConfigError } from './config-error.ts'
 import type { SettingsMap } from './values.ts'
+import { readConfiguredFile } from './read-file.ts'
 
 const ETCD_SETTINGS = { prefix: '', user: '', passwordFile: '', ca: '', cert: '', key: '' }
 
@@ -20,7 +20,7 @@ export function readStrongStore(settings: SettingsMap): StrongStoreOptions | und
   const { prefix, user, passwordFile, ...tls } = (coerceSettings(etcd, ETCD_SETTINGS) ?? {}) as Record<string, string>
   const options = { endpoints: target.split(','), prefix, user, tls: Object.keys(tls).length > 0 ? tls : undefined }
   try {
-    return { etcd: { ...options, password: passwordFile && readFileSync(passwordFile, 'utf8').replace(/\r?\n$/, '') } }
+    return { etcd: { ...options, password: passwordFile && readConfiguredFile(passwordFile).replace(/\r?\n$/, '') } }
   } catch (error) {
     throw new ConfigError(etcd?.origin ?? '', `the password file cannot be read: ${errorMessage(error)}`)
   }

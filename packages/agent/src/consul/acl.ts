@@ -69,7 +69,7 @@ export class RulePermissions implements Permissions {
     const message =
       this.tokenName === undefined
         ? `anonymous token ${lacks}. ${TOKEN_ADVICE}, or start the agent with --acl-open-loopback`
-        : `token with AccessorID '${this.tokenName}' ${lacks}. Add a rule to the token in the "acl" setting`
+        : `token with AccessorID '${this.tokenName}' ${lacks}. Use another token, or one with that rule in the "acl" setting`
     throw new ConsulError(403, `Permission denied: ${message}`)
   }
 }

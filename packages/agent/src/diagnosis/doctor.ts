@@ -249,14 +249,20 @@ function checkSeeds({ seeds }: Findings): CheckOutcome {
     return warning(`cannot resolve ${list(unresolved)}`, 'Fix the name in DNS or in the "join" setting')
   const absent = seeds.filter(({ isMember }) => !isMember).map(({ seed }) => seed)
   if (absent.length === 0) return ok(`all ${seeds.length} seeds are members`)
-  return warning(`no member at ${list(absent)}`, 'Start that seed, or remove it from the "join" setting')
+  return warning(
+    `no member at ${list(absent)}`,
+    'If that seed runs, "hearsay status" says why the join failed; otherwise start it, or remove it from "join"',
+  )
 }
 
-function checkStores({ stores, reported, now }: Findings): CheckOutcome {
+function checkStores({ stores, reported, now, members }: Findings): CheckOutcome {
   if (stores.length === 0) return ok('none open on this node')
   const findings = reported.filter(isAboutStore)
   if (findings.length > 0)
     return warningFor(findings.map((one) => ({ ...one, message: `${one.code}: ${one.message}` })))
+  const single = stores.filter(({ size, peers }) => size > 0 && peers.length === 0).map(({ name }) => name)
+  if (single.length > 0 && members.some(({ self, status }) => !self && isLive(status)))
+    return warning(`only this node has ${list(single)}`, 'Add it to the "stores" setting of several agents')
   const old = stores.flatMap(({ name, divergent }) =>
     divergent
       .filter(({ since }) => now - since > OLD_DIFFERENCE_MS)

@@ -110,7 +110,14 @@ describe('event handlers', () => {
   })
 
   it.runIf(process.platform === 'linux')('inherit neither secrets nor the files of stores', async () => {
-    for (const name of ['HEARSAY_KEY', 'CREDENTIALS_DIRECTORY', 'NOTIFY_SOCKET']) vi.stubEnv(name, 'top-secret')
+    for (const name of [
+      'HEARSAY_KEY',
+      'CONSUL_HTTP_TOKEN',
+      'CONSUL_HTTP_AUTH',
+      'CREDENTIALS_DIRECTORY',
+      'NOTIFY_SOCKET',
+    ])
+      vi.stubEnv(name, 'top-secret')
     onTestFinished(() => void vi.unstubAllEnvs())
     const handlers = [writing('env; ls -l /proc/self/fd; echo THE END')]
     const a = await start('a', { handlers, dataDir: join(folder, 'data'), stores: { carts: {} } })

@@ -59,7 +59,7 @@ export class HttpServer {
     this.#addRoutes = addRoutes
     const refuse = (code: NodeWarning['code'], reason: string, { remoteAddress: peer = 'unknown' }: Socket): void =>
       clients.warn({ code, message: `refused a client of the ${setting} port: ${reason}`, peer })
-    const options = { keepAliveTimeout: KEEP_ALIVE_MS, requestTimeout: 0 }
+    const options = { keepAliveTimeout: KEEP_ALIVE_MS, requestTimeout: 0, connectionsCheckingInterval: 1000 }
     this.#server =
       https?.createServer(options, REQUEST_TIMEOUT_MS, (socket) => {
         refuse('ERR_MALFORMED', PLAIN_TEXT.message, socket)

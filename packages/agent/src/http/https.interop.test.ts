@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { mkdirSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { get, type RequestOptions } from 'node:https'
 import { type AddressInfo, connect as connectTcp, createServer as createTcpServer } from 'node:net'
@@ -33,11 +33,12 @@ async function createAuthority(context: TestContext): Promise<CertificateAuthori
 async function start(
   { cert, key, ca }: TlsFiles,
   { clientCa, ...options }: AgentOptions & { readonly clientCa?: string } = {},
-): Promise<{ agent: Agent; warnings: string[]; port: number }> {
+): Promise<{ agent: Agent; warnings: string[]; notices: string[]; port: number }> {
   const warnings: string[] = []
+  const notices: string[] = []
   const logger = {
     debug() {},
-    info() {},
+    info: (_: object, message: string) => void notices.push(message),
     error() {},
     warn: (_: object, message: string) => void warnings.push(message),
   }
@@ -46,7 +47,7 @@ async function start(
   onTestFinished(() => agent.close())
   vi.stubEnv('CONSUL_HTTP_ADDR', `https://${agent.httpsAddress}`)
   vi.stubEnv('CONSUL_CACERT', ca)
-  return { agent, warnings, port: Number(agent.httpsAddress?.split(':')[1]) }
+  return { agent, warnings, notices, port: Number(agent.httpsAddress?.split(':')[1]) }
 }
 
 function open(port: number, path: string, options: RequestOptions = {}): Promise<IncomingMessage> {
@@ -242,7 +243,10 @@ describe('the certificate of the agent', () => {
     const authority = await createAuthority(context)
     const [good, expired] = [await authority.issue('good'), await authority.issue('expired', -1)]
     const early = await authority.issueBetween('early', Date.now() + DAY_MS, Date.now() + 2 * DAY_MS)
+    appendFileSync(authority.path('names'), '\nextendedKeyUsage=clientAuth')
+    const client = await authority.issue('client')
     const cases: [object, RegExp][] = [
+      [{ cert: client.cert, key: client.key }, /client\.pem is not for servers/],
       [{ cert: expired.cert, key: expired.key }, /expired\.pem expired at/],
       [{ cert: early.cert, key: early.key }, /early\.pem is not valid until/],
       [{ cert: good.cert, key: early.key }, /early\.key does not match/],
@@ -264,7 +268,7 @@ describe('the certificate of the agent', () => {
       await authority.issue('second'),
       await authority.issue('third'),
     ]
-    const { agent, port, warnings } = await start(files)
+    const { agent, port, warnings, notices } = await start(files)
     const stream = await open(port, '/v1/hearsay/events', { headers: { authorization: `Bearer ${agent.token}` } })
     replaceFiles(files, second)
     expect(await runCli(['config', 'reload'])).toMatchObject({ code: 0 })
@@ -279,6 +283,7 @@ describe('the certificate of the agent', () => {
     replaceFiles(files, third)
     await waitUntil('the third certificate is in use', async () => (await servedName(port)) === 'third')
     expect(warnings).toEqual([expect.stringMatching(/does not match.*keeping the previous certificate/)])
+    expect(notices.filter((notice) => notice.includes('certificate'))).toHaveLength(2)
     expect(agent.node.findings()).toEqual([])
     await runCli(['event', 'still-open'])
     for await (const chunk of stream) if (String(chunk).includes('still')) return

@@ -1,7 +1,8 @@
+import { constants, X509Certificate } from 'node:crypto'
 import type { IncomingMessage, Server, ServerOptions } from 'node:http'
 import type { Socket } from 'node:net'
 import { type SecureContextOptions, TLSSocket } from 'node:tls'
-import { HearsayError, type NodeWarning } from 'hearsay'
+import { HearsayError, type Logger } from 'hearsay'
 import { checkOptionTypes, type Credentials, readAuthorities, readCredentials, WatchedFiles } from 'hearsay/internal'
 
 /** The paths of the PEM files for HTTPS. They are loaded again when they are replaced, and by `agent.reload()`. */
@@ -16,6 +17,7 @@ export interface HttpsFiles {
 
 /** The first byte that a TLS client sends. */
 export const TLS_HANDSHAKE = 0x16
+const SERVER_AUTH = '1.3.6.1.5.5.7.3.1'
 
 /** Validates `https` and its files. @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_BAD_CERTIFICATE`. */
 export function checkHttps({
@@ -34,11 +36,14 @@ export function checkHttps({
 }
 
 function readFiles({ cert, key, clientCa }: HttpsFiles): Credentials & SecureContextOptions {
+  const credentials = readCredentials({ cert, key })
+  if (!(new X509Certificate(credentials.cert).keyUsage?.includes(SERVER_AUTH) ?? true))
+    throw new HearsayError('ERR_BAD_CERTIFICATE', `${cert} is not for servers: issue one with the key usage serverAuth`)
   return {
-    ...readCredentials({ cert, key }),
+    ...credentials,
     ...(clientCa !== undefined && { ca: readAuthorities(clientCa) }),
     // Node.js considers a resumed session authorized, even if its client never had a certificate.
-    secureOptions: process.getBuiltinModule('node:crypto').constants.SSL_OP_NO_TICKET,
+    secureOptions: constants.SSL_OP_NO_TICKET,
   }
 }
 
@@ -48,8 +53,16 @@ export class Https {
   readonly #needsCertificate: boolean
 
   /** @throws {HearsayError} `ERR_BAD_CERTIFICATE`. */
-  constructor(files: HttpsFiles, warn: (warning: NodeWarning) => void) {
-    this.files = new WatchedFiles(Object.values(files), () => readFiles(files), warn)
+  constructor(files: HttpsFiles, log: Logger) {
+    let served: string | undefined
+    const load = (): Credentials => {
+      const loaded = readFiles(files)
+      const { subjectAltName: names, issuer, validTo: expires } = new X509Certificate(loaded.cert)
+      if ((served ?? loaded.cert) !== loaded.cert) log.info({ names, issuer, expires }, 'HTTPS certificate replaced')
+      served = loaded.cert
+      return loaded
+    }
+    this.files = new WatchedFiles(Object.values(files), load, ({ message, ...fields }) => log.warn(fields, message))
     this.#needsCertificate = files.clientCa !== undefined
   }
 

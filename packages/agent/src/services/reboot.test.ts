@@ -81,7 +81,7 @@ describe('a service that is down is never listed as passing', () => {
     host.boots++
     expect(await passingAfterStart()).toEqual([])
     const outputs = (): string => JSON.stringify(observer.node.catalog.view.instances('tcp'))
-    await waitUntil('the first result is published', () => outputs().includes('refused'), { seen: outputs })
+    await waitUntil('the first result is published', () => /refused/i.test(outputs()), { seen: outputs })
   })
 
   it('after a reboot of a host without a data directory, whose instances the others still hold', async () => {

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
 import { a, ask, b } from '../../../../../test/support/two-agents.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
@@ -102,5 +102,13 @@ describe('hearsay checks', () => {
     expect(await ids('--node', 'a')).toEqual(['disk', 'serfHealth'])
     expect(await ids('--service', 'web')).toEqual(['ping'])
     expect((await ask('checks', '--status', 'warning')).stdout).toBe('a\tdb\tdisk\twarning\t\n')
+  })
+
+  it('includes the failing checks of a service’s nodes, which make its instances critical', async () => {
+    b.node.catalog.updateNode({ checks: [{ id: 'host-down', status: 'critical' }] })
+    onTestFinished(() => b.node.catalog.updateNode({ checks: [] }))
+    await waitUntil('a has the check', async () => (await ask('checks')).stdout.includes('host-down'))
+    expect((await ask('checks', '--service', 'web')).stdout).toContain('host-down')
+    expect((await ask('checks', '--service', 'db')).stdout).not.toContain('host-down')
   })
 })

@@ -19,7 +19,7 @@ export function checksCommand(): Command {
   const command = new Command('checks')
     .description('list the health checks of all nodes and services')
     .addOption(new Option('--status <STATUS>', 'show only checks with this status').choices(HEALTH_STATUSES))
-    .option('--service <NAME>', 'show only the checks of this service')
+    .option('--service <NAME>', 'show only the checks of this service, and the failing checks of its nodes')
     .option('--node <NODE>', 'show only the checks on this node')
   return examples(addCatalogOptions(command).action(run), [
     'hearsay checks --status critical',
@@ -30,8 +30,13 @@ export function checksCommand(): Command {
 function run(options: ChecksOptions): Promise<void> {
   const { client, output } = createContext(options)
   return printOrWatch(output, options, async (out) => {
-    const checks = (await fetchChecks(client, options.status ?? 'any', options.dc)).filter(
-      ({ node, service }) => (options.node ?? node) === node && (options.service ?? service) === service,
+    const all = await fetchChecks(client, options.service === undefined ? (options.status ?? 'any') : 'any', options.dc)
+    const hosts = new Set(all.flatMap(({ node, service }) => (service === options.service ? node : [])))
+    const checks = all.filter(
+      ({ node, service, status }) =>
+        (options.node ?? node) === node &&
+        (options.status ?? status) === status &&
+        ((options.service ?? service) === service || (service === null && status !== 'passing' && hosts.has(node))),
     )
     if (out.mode === 'json') return out.json({ schema: 1, checks })
     const rows = checks.map((check) => [check.node, check.service ?? '', check.id, check.status, shorten(check.output)])

@@ -1,4 +1,7 @@
-import { describe, expect, it } from 'vitest'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import type { InfoResponse, StatusResponse } from '../../index.ts'
@@ -6,6 +9,20 @@ import type { Member } from '../../../../hearsay/src/node/api.ts'
 import { a, b, start, ask, NOWHERE } from '../../../../../test/support/two-agents.ts'
 
 describe('hearsay status', () => {
+  it.each(['CONSUL_HTTP_TOKEN', 'CONSUL_HTTP_TOKEN_FILE'])('takes a token from %s', async (variable) => {
+    const folder = mkdtempSync(join(tmpdir(), 'hearsay-token-'))
+    onTestFinished(() => {
+      vi.unstubAllEnvs()
+      rmSync(folder, { recursive: true })
+    })
+    const token = 'a-token-of-more-than-22-characters'
+    const { httpAddress = '' } = await start(variable, { token, tokenDir: join(folder, 'hidden') })
+    writeFileSync(join(folder, 'token'), token)
+    expect((await runCli(['status', '--http', httpAddress])).code).toBe(6)
+    vi.stubEnv(variable, variable.endsWith('FILE') ? join(folder, 'token') : token)
+    expect((await runCli(['status', '--http', httpAddress])).code).toBe(0)
+  })
+
   it('does not say "may write" while a store rejects writes', async () => {
     const stores = { open: {}, strict: { policy: 'read-only-minority' } } as const
     const { httpAddress = '' } = await start('minority', { partition: { expected: 3 }, stores })
@@ -194,6 +211,16 @@ describe('hearsay leave', () => {
     const end = await runCli(['leave', '--json', '--http', agent.httpAddress ?? ''])
     expect(end).toMatchObject({ code, stderr: expect.stringContaining(`unconfirmed: payload ${id}`) })
     expect(JSON.parse(end.stdout)).toMatchObject({ unconfirmed: [{ kind: 'payload', name: id, reason: 'no-peer' }] })
+  })
+
+  it('hands over a store that no other agent has open, of which the doctor warns', async () => {
+    const [holder, other] = [await start('holder'), await start('other')]
+    await other.node.join(holder.node.address)
+    const on = ({ httpAddress = '' }, ...args: string[]) => runCli([...args, '--http', httpAddress])
+    await on(holder, 'store', 'set', 'k', 'v', '--store', 'notes')
+    expect.soft((await on(holder, 'doctor')).stdout).toMatch(/warning\tstores\tonly this node has notes/)
+    expect(await on(holder, 'leave')).toMatchObject({ code: 0 })
+    expect((await on(other, 'store', 'get', 'k', '--store', 'notes')).stdout).toMatch(/^v/)
   })
 
   it('makes the agent leave and stop, and prints data only with --json', async () => {

@@ -20,7 +20,7 @@ async function run(options: ClientOptions & { readonly readOnly?: boolean }): Pr
   const { client, output } = createContext(options)
   if ((await client.consul('/ui/', { method: 'HEAD', accept: [404] })).status === 404)
     throw new CliError(EXIT.notFound, 'this agent serves no dashboard: start it without "--ui no" or "ui: false"')
-  // A browser keeps the address in its history, so it holds a token that signing out revokes.
+  // A browser keeps the address in its history, so it holds a token that signing out revokes, or that can only read.
   const token = await client.derivedToken(options.readOnly ? 'read-only-token' : 'session')
   const url = `${client.address.replace(/^(?!https:)/, 'http://')}/ui/#token=${token}`
   if (output.mode === 'json') output.json({ schema: 1, url })

@@ -23,7 +23,7 @@ export async function runProgram(options: ProgramOptions): Promise<ProgramResult
 }
 
 /** The variables that hold or locate a key or a credential, or through which a program could speak for a systemd unit. */
-const PRIVATE = /^HEARSAY_|^(?:SERF_RPC_AUTH|CREDENTIALS_DIRECTORY|NOTIFY_SOCKET)$/
+const PRIVATE = /^HEARSAY_|^(?:SERF_RPC_AUTH|CONSUL_HTTP_(?:TOKEN|AUTH)|CREDENTIALS_DIRECTORY|NOTIFY_SOCKET)$/
 
 /** Returns this process's environment without its private variables. */
 export function inheritedEnvironment(): Record<string, string | undefined> {

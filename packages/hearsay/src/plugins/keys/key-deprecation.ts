@@ -125,12 +125,12 @@ export class KeyDeprecation {
   #withAwaited(names: readonly string[], keepMs: number): Readonly<Record<string, number>> {
     const until = this.#context.host.wallClock() + keepMs
     const all = { ...Object.fromEntries(names.map((name) => [name, until])), ...this.#state?.awaited }
-    return Object.fromEntries(Object.entries(all).filter(([name]) => !this.#isRevoked(name)))
+    return Object.fromEntries(Object.entries(all).filter(([name]) => !this.#willNotReturn(name)))
   }
 
-  #isRevoked(name: string): boolean {
-    const { trust } = this.#context
-    return trust?.isRevoked(trust.publicKeyOf(name) ?? '') === true
+  #willNotReturn(name: string): boolean {
+    const { trust, membership } = this.#context
+    return membership.serf.layer.isPruned(name) || trust?.isRevoked(trust.publicKeyOf(name) ?? '') === true
   }
 
   #schedule(): void {
@@ -162,7 +162,7 @@ export class KeyDeprecation {
     const { node, host } = this.#context
     if (this.#state === undefined || this.#isPaused) return
     const waiting = Object.entries(this.#state.awaited).filter(
-      ([name, until]) => until > host.wallClock() && !this.#isRevoked(name),
+      ([name, until]) => until > host.wallClock() && !this.#willNotReturn(name),
     )
     const remaining: [string, number][] = []
     for (const [name, until] of waiting) {

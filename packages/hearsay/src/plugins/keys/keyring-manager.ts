@@ -24,7 +24,8 @@ export function loadKeyring(context: PluginContext, path: string | undefined): K
   const fromFile = readKeyringFile(host.files, path)
   const hasOption = keyring.keys.length > 0
   if (fromFile !== undefined && !keyring.keys.every((key) => hasKey(fromFile, key))) {
-    const advice = 'this is normal after a key rotation; to use "key" instead, delete the file'
+    const advice =
+      'after a key rotation, update the configured key; delete the file only if the whole cluster uses "key"'
     const message = `"key" is ignored, because the keyring ${path} exists and has other keys: ${advice}`
     context.hook('start', () => context.warn({ code: 'ERR_BAD_KEY', message }))
   }

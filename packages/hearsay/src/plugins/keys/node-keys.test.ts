@@ -136,6 +136,17 @@ describe('node.keys.rotate', () => {
     expect([a, b, returned].map(({ keys }) => keys.ring)).toEqual([[fresh], [fresh], [fresh]])
   })
 
+  it('stops waiting for an offline member that any member has pruned', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await startCluster(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
+    await c.close()
+    await net.until(() => [a, b].every((node) => node.member('n2')?.status === 'failed'))
+    await rotate(net, a)
+    await net.settle(b.remove('n2', { prune: true }))
+    await net.advance(20_000)
+    expect([a.keys.ring, b.keys.ring, a.keys.retiring]).toEqual([[fresh], [fresh], undefined])
+  })
+
   it('stops waiting for an offline member after keepMs', async () => {
     const net = virtualNetwork()
     const nodes = await startCluster(net, 2)

@@ -135,6 +135,11 @@ export class Serf implements Layer<SerfMessage> {
     return entry === undefined ? this.#pruned.has(node) || this.#members.hasLeaveIntent(node) : entry.status === 'left'
   }
 
+  /** Returns whether an operator has removed a member with `prune`, and it has not returned. */
+  isPruned(node: string): boolean {
+    return this.#pruned.has(node)
+  }
+
   /** The Lamport times of the next intent, event and query. */
   get clocks(): { readonly member: number; readonly event: number; readonly query: number } {
     return { member: this.#memberClock.time, event: this.#eventClock.time, query: this.queries.clock.time }

@@ -1,0 +1,53 @@
+import { closeSync, constants, openSync, readFileSync, readSync, statSync } from 'node:fs'
+
+const MAX_PIPE_BYTES = 1 << 20
+const PIPE_TIMEOUT_MS = 10_000
+const POLL_MS = 10
+
+/** A pipe has its content only once, so a reload gets the same again. */
+const pipes = new Map<string, string>()
+let isRunning = false
+
+/** Refuses pipes that have not been read yet, because waiting for their writers would block a running agent. */
+export function refuseNewPipes(): void {
+  isRunning = true
+}
+
+/** Reads a file that the configuration names. It may be a pipe, as in `--key-file <(command)`. @throws {Error} */
+export function readConfiguredFile(path: string): string {
+  const stats = statSync(path)
+  if (stats.isFile() || stats.isDirectory()) return readFileSync(path, 'utf8')
+  if (!pipes.has(path) && isRunning) throw new Error(`${path} is not a regular file, so it needs a restart`)
+  const text = pipes.get(path) ?? readPipe(path, stats.isFIFO())
+  pipes.set(path, text)
+  return text
+}
+
+/** @param needsWriter - Whether an immediate end means that no writer has opened it yet. */
+function readPipe(path: string, needsWriter: boolean): string {
+  const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
+  const [buffer, neverSet] = [Buffer.alloc(MAX_PIPE_BYTES), new Int32Array(new SharedArrayBuffer(4))]
+  try {
+    for (let length = 0, waitedMs = 0; waitedMs < PIPE_TIMEOUT_MS; ) {
+      const bytes = readAvailable(fd, buffer.subarray(length))
+      length += bytes ?? 0
+      if (length === MAX_PIPE_BYTES) throw new Error(`${path} must have less than ${MAX_PIPE_BYTES} bytes`)
+      if (bytes === 0 && (length > 0 || !needsWriter)) return buffer.toString('utf8', 0, length)
+      if (bytes) continue
+      Atomics.wait(neverSet, 0, 0, POLL_MS)
+      waitedMs += POLL_MS
+    }
+    throw new Error(`${path} is a pipe, and its writer has not finished within ${PIPE_TIMEOUT_MS / 1000} s`)
+  } finally {
+    closeSync(fd)
+  }
+}
+
+function readAvailable(fd: number, buffer: Buffer): number | undefined {
+  try {
+    return readSync(fd, buffer)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return undefined
+    throw error
+  }
+}
