@@ -113,7 +113,7 @@ await web on 5 hearsay services --dc paris
 while read -r command; do
   on 1 timeout 60 sh -c "$command" < /dev/null >&2 || test $? = 4 # a warning
 done < <(grep -Po '^\| `Hearsay[^|]*\| `\K[^`]+' "$project/docs/guides/runbooks.md" | sort -u |
-  sed 's/NODE/host-4/; s/SERVICE/web/; s/STORE/notes/; s/DATACENTER/london/; s/ top$/ top --json | grep -m 1 host-1/')
+  sed 's/NODE/host-4/; s/SERVICE/web/; s/STORE/notes/; s/DATACENTER/london/; s/ top$/ top --json --count 1/')
 echo 'passed the command of each alert'
 
 sed '/^ *for:/d' "$project/deploy/prometheus/hearsay.rules.yaml" > /run/rules.yaml

@@ -105,6 +105,11 @@ describe('a local client without a token', () => {
     expect((await a.call('GET operator/keyring?raw', undefined, '')).status).toBe(403)
     expect(await a.text('GET operator/keyring?raw')).toContain(KEY)
   })
+
+  it('can read it with insecureHttp, as in the native API', async () => {
+    const a = await KvAgent.start('a', { key: KEY, insecureHttp: true })
+    expect((await a.call('GET operator/keyring?raw', undefined, '')).status).toBe(200)
+  })
 })
 
 describe('a token with rules', () => {

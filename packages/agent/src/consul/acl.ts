@@ -102,6 +102,12 @@ const ALL_RULES = RESOURCES.map((resource) => `${resource}::write`)
 const OWNER = new RulePermissions(ALL_RULES, 'agent')
 const BY_ROLE = { owner: OWNER, reader: new RulePermissions(['service::read', 'node::read'], 'read-only') }
 const OPEN = new RulePermissions(ALL_RULES)
+const INSECURE = new RulePermissions(ALL_RULES)
+
+/** Returns whether a client has a token, or needs none in either API. Being on loopback is not enough. */
+export function isAuthenticated(permissions: Permissions): boolean {
+  return permissions.tokenName !== undefined || permissions === INSECURE
+}
 
 /** The agent's own tokens. */
 interface OwnTokens {
@@ -156,11 +162,12 @@ export class Acl {
     const token = tokenOf(request)
     const origin = request.isLoopback ? 'loopback' : 'remote'
     const isOpen = access.isHttpOpen || (request.isLoopback && this.#isLoopbackOpen)
-    if (token === '') return isOpen ? OPEN : this.#anonymous[origin]
+    const open = access.isHttpOpen ? INSECURE : OPEN
+    if (token === '') return isOpen ? open : this.#anonymous[origin]
     const role = access.roleOf(token)
     if (role !== undefined) return BY_ROLE[role]
     const permissions = this.#tokens.get(sha256(token))?.[origin]
-    if (isOpen) return permissions === undefined ? OPEN : OWNER
+    if (isOpen) return permissions === undefined ? open : OWNER
     if (permissions === undefined) throw new ConsulError(403, `ACL not found. ${TOKEN_ADVICE}`)
     return permissions
   }

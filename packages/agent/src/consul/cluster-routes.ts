@@ -3,7 +3,7 @@ import { coordinateBody } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
 import { withPort } from '../federation/wan-node.ts'
 import { memberBody } from '../rpc/member-body.ts'
-import { requireSomeRead } from './acl.ts'
+import { isAuthenticated, requireSomeRead } from './acl.ts'
 import type { IndexSource } from './blocking.ts'
 import { jsonBody } from './json-body.ts'
 import { booleanParam, requireRest } from './query.ts'
@@ -134,7 +134,7 @@ async function keyring(request: ConsulRequest, { keys }: HearsayNode, datacenter
   const action = KEY_ACTIONS[request.method as keyof typeof KEY_ACTIONS] as 'install' | 'use' | 'remove' | undefined
   const reveal = request.query.has('raw')
   request.permissions.require('operator', '', action !== undefined || reveal ? 'write' : 'read')
-  if (reveal && request.permissions.tokenName === undefined)
+  if (reveal && !isAuthenticated(request.permissions))
     throw new ConsulError(403, 'Permission denied: reading the cluster key needs a token, even from loopback')
   const pending = action === undefined ? keys.list({ reveal }) : keys[action](jsonBody(request).string('Key') ?? '')
   const report: KeyReport = await pending.catch((error: unknown) => {

@@ -109,7 +109,7 @@ describe('event handlers', () => {
     expect(output()).toContain('one\\u000atwo')
   })
 
-  it.runIf(process.platform === 'linux')('inherit neither secrets nor the files of stores', async () => {
+  it('inherit neither secrets nor the files of stores', async () => {
     for (const name of [
       'HEARSAY_KEY',
       'CONSUL_HTTP_TOKEN',
