@@ -56,6 +56,7 @@ async function scene() {
 
 const ids = (messages: readonly (Message & { id: number })[]): number[] => messages.map(({ id }) => id)
 
+// regression: strict-name-with-same-hash-poses-as-member
 describe("a member whose name has the same hash as another's, and that copies its instance id", () => {
   it.each(['datagram', 'connection'] as const)('cannot speak as that member in a %s, or mute it', async (channel) => {
     const { net, server, admin, twin, warnings } = await scene()

@@ -100,6 +100,7 @@ async function start({ onTestFinished }: TestContext, kind: string) {
   return { ...output, call, flood, stop: () => process.kill(pid, 'SIGTERM') && exited }
 }
 
+// regression: stalled-log-freezes-agent
 describe.concurrent.each(Object.keys(OUTPUTS))('an agent whose log goes to a stalled %s', (kind) => {
   it('keeps answering, drops and counts the oldest lines, and writes the last ones at its exit', async (context) => {
     const { stall, read, call, flood, stop } = await start(context, kind)

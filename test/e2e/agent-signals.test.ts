@@ -114,6 +114,7 @@ describe.concurrent.each(MOMENTS)('an agent that is %s', (moment) => {
   })
 })
 
+// regression: powered-off-host-stays-listed
 describe.concurrent('the services of an agent', () => {
   it.for([
     { signal: 'SIGTERM', system: 'running', listed: 1 },

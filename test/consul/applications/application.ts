@@ -32,6 +32,8 @@ export class Workload {
   readonly acknowledged: { readonly id: string; readonly host: Host }[] = []
   /** The times at which there were two leaders. */
   readonly overlaps: string[] = []
+  /** When each host was last seen to lead, and since when it has led. */
+  readonly terms: Map<Host, { readonly from: number; readonly until: number }> = new Map()
   samples = 0
   readonly #hosts: readonly Host[]
   readonly #writers: Promise<void>[]
@@ -95,8 +97,13 @@ export class Workload {
 
   /** The answers of one sample are not simultaneous, so two leaders count only if both still lead after it. */
   async #watch(): Promise<never> {
-    for (; ; this.samples++) {
+    for (let previous: Host[] = []; ; this.samples++) {
       const claimed = await this.#leaders(this.#hosts)
+      for (const host of claimed) {
+        const from = previous.includes(host) ? this.terms.get(host)?.from : undefined
+        this.terms.set(host, { from: from ?? performance.now(), until: performance.now() })
+      }
+      previous = claimed
       const leaders = claimed.length > 1 ? await this.#leaders(claimed) : []
       if (leaders.length > 1)
         this.overlaps.push(`${new Date().toISOString()} ${leaders.map(({ name }) => name).join()}`)

@@ -52,6 +52,12 @@ async function partition(host: Host): Promise<void> {
   await Promise.all(workloads.map((workload) => measure('a partition', workload, except(host))))
   heal()
   await recover()
+  for (const { application, terms } of workloads) {
+    const next = Math.min(...except(host).map((other) => terms.get(other)?.from ?? Infinity))
+    const marginMs = next - (terms.get(host)?.until ?? Number.NaN)
+    if (Number.isFinite(marginMs) && application.name !== 'OpenTofu')
+      report.figure(`${application.name}: time between the two leaders`, Math.round(marginMs / 100) / 10, 's')
+  }
 }
 
 async function killLeader(workload: Workload): Promise<void> {

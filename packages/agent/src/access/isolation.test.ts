@@ -39,6 +39,7 @@ describe('a health check', () => {
   const padding = (count: number): Record<string, string[]> =>
     Object.fromEntries(Array.from({ length: count }, (_, i) => [`h${i.toString(36)}`, ['1']]))
 
+  // regression: check-with-many-headers-gains-loopback-rights
   it('gets no rights of loopback by sending more headers than a server reads', async () => {
     const a = await KvAgent.start('a', OPEN)
     const http = `http://${a.agent.httpAddress}/v1/agent/host`

@@ -15,6 +15,7 @@ const head = (line: string, ...headers: string[]): string =>
   [`${line} HTTP/1.1`, 'Host: localhost', ...headers, '', ''].join('\r\n')
 
 describe('a client without a token', () => {
+  // regression: anonymous-filters-stall-the-agent
   it('cannot make a client with a token wait for its costly filters', async () => {
     const a = await KvAgent.start('a', { services: [{ name: 'web', checks: [{ ttlMs: 600_000 }] }] })
     await a.agent.services.updateCheck('service:web', 'passing', '{"pool":12}'.repeat(370))

@@ -15,6 +15,7 @@ async function open(address = ''): Promise<Socket> {
 }
 
 describe('a client without a token', () => {
+  // regression: idle-sockets-on-monitor-port-block-joins
   it.each(['monitor', 'http', 'rpc', 'dns', 'bind'])(
     'cannot use up the files of an agent with idle sockets on its %s port',
     async (flooded) => {

@@ -42,6 +42,7 @@ describe.each([
     expect(await a.text(`PUT kv/${'k'.repeat(4000)}`, 'x'.repeat(524_288))).toBe('true')
   })
 
+  // regression: long-kv-key-from-vault-is-refused
   it('stores, lists, watches and deletes keys as long as those of Vault, and keeps them on disk', async () => {
     const dataDir = await mkdtemp(join(tmpdir(), 'hearsay-kv-'))
     onTestFinished(() => rm(dataDir, { recursive: true, force: true }))

@@ -307,6 +307,7 @@ describe('a prefix that is larger than one read', () => {
 })
 
 describe('odd input that Consul accepts', () => {
+  // regression: unknown-session-id-is-an-error
   it.each(['7'.repeat(36), `${'7'.repeat(34)}--`])('treats %s as the id of a missing session', async (id) => {
     const a = await KvAgent.start('a', STRONG)
     expect([await a.text(`GET session/info/${id}`), await a.text(`PUT session/destroy/${id}`)]).toEqual(['[]', 'true'])

@@ -73,6 +73,7 @@ async function createHost(options: AgentOptions = {}) {
   return { observer, first, start, stopApp, passing, passingAfterStart }
 }
 
+// regression: reboot-lists-dead-service
 describe('a service that is down is never listed as passing', () => {
   it('after a reboot that was faster than failure detection', async () => {
     const { observer, first, stopApp, passingAfterStart } = await createHost({ swim: NEVER_FAILS })

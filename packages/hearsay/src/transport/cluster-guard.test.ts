@@ -38,6 +38,7 @@ describe.each([
   ['in strict mode', { strict: true }, 'udp+tcp'],
   ['without UDP', {}, 'tcp'],
 ] as const)('two datacenters with one key, %s', (_, options, transport) => {
+  // regression: wrong-datacenter-merges
   it('refuse a join, and both report it', async () => {
     const { net, prod, staging } = await start(options, transport)
     const [ours, theirs] = [await prod.store('kv'), await staging.store('kv')]
