@@ -14,12 +14,12 @@ export interface BusyCluster extends AsyncDisposable {
 /**
  * Starts two agents, and a library node with a ring.
  *
- * @param name - The name of the second member, and of a tag, zone, service, check, topic, ring, key and session.
+ * @param name - The name of the second member, and of a tag, service, check, topic, ring, key and session.
  * @param value - The output of a check, the value of a key, and the payload of a message.
  */
 export async function startBusyCluster(name: string, value: string, options: AgentOptions = {}): Promise<BusyCluster> {
   const shared = { strongStore: { embedded: 'n1' }, partition: { expected: 2 }, accrual: {} }
-  const own = { name, zone: name.slice(0, 60), tags: Object.fromEntries([[name, name]]) }
+  const own = { name, zone: 'a', tags: Object.fromEntries([[name, name]]) }
   const agents = await startAgents(2, (index) => ({ ...shared, ...(index === 0 ? options : own) }))
   const [agent, other] = agents as unknown as [Agent, Agent]
   const owner = await createNode({ name: 'owner', bind: '127.0.0.1:0', join: agent.node.address, plugins: [ring()] })
@@ -52,6 +52,9 @@ export async function startBusyCluster(name: string, value: string, options: Age
     if (received === 0) id = (await other.node.topic(name).publish(value.slice(0, 4000))).id
     return received > 0 && agent.node.catalog.view.instances(name).length === 2
   })
+  await waitUntil('the agents have probed each other', () =>
+    agents.every(({ node }) => agents.every((peer) => node.coordinate(peer.node.name) !== undefined)),
+  )
   const screens = [
     ['', 'members', `members/${encoded}`, `topology?member=${encoded}`, `spread?id=${id}`, 'matrix', 'storms'],
     ['services', `services/${encoded}`, 'topics', `topics/${encoded}`, 'rings', `rings/${encoded}?key=${encoded}`],

@@ -244,7 +244,8 @@ describe('the dashboard', () => {
     await button('Edit').click()
     await page.getByLabel('New value').fill('mine')
     await consul(n1, 'kv/leader?flags=7', 'theirs')
-    await page.waitForResponse(async (one) => one.url().includes('kv?key=') && (await one.text()).includes('theirs'))
+    // The second poll starts after the first one has shown the other value.
+    for (let poll = 0; poll < 2; poll++) await page.waitForRequest((one) => one.url().includes('kv?key='))
     await confirm('Save')
     await see('has changed since it was read')
     await button('Cancel').click()

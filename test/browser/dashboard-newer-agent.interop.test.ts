@@ -21,17 +21,18 @@ afterAll(() => expect(browser?.problems.filter((text) => !text.includes('could n
 /** Opens a screen, and returns the real responses that it shows, by their path and query. */
 async function record(page: Page, screen: string): Promise<Record<string, string>> {
   const responses: Record<string, string> = {}
-  page.on('response', async (response) => {
+  // Chromium does not always keep a body that the page has read as a stream, so the test fetches each one itself.
+  await page.route('**/v1/**', async (route) => {
+    const response = await route.fetch()
     const { pathname, search } = new URL(response.url())
-    if (!pathname.startsWith('/v1/') || search.includes('since=') || !response.ok()) return
-    const text = await response.text().catch(() => undefined)
-    if (text !== undefined) responses[pathname + search] = text
+    if (response.ok() && !search.includes('since=')) responses[pathname + search] = await response.text()
+    await route.fulfill({ response })
   })
   await openDashboard(page, cluster.agent, screen)
   await page.waitForResponse((response) => response.url().includes('since='))
   const isLoaded = async (): Promise<boolean> => !/Loading…|No results yet/.test(await page.locator('main').innerText())
   await waitUntil('the screen has its data', isLoaded)
-  page.removeAllListeners('response')
+  await page.unrouteAll({ behavior: 'wait' })
   delete responses['/v1/hearsay/session']
   return responses
 }

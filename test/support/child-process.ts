@@ -1,6 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
+import { readdirSync, readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { tracked } from './tracked-child.ts'
+import { waitUntil } from './wait-until.ts'
 
 /** A child process that never outlives the test process. */
 export class TestProcess {
@@ -44,6 +46,14 @@ export class TestProcess {
   kill(): Promise<void> {
     this.child.kill('SIGKILL')
     return this.exited
+  }
+
+  /** Sends SIGSTOP and waits until it has reached every thread, because a thread can still work until then. Needs Linux. */
+  async pause(): Promise<void> {
+    this.child.kill('SIGSTOP')
+    const tasks = `/proc/${this.pid}/task`
+    const isStopped = (id: string): boolean => /^State:\s+T/m.test(readFileSync(`${tasks}/${id}/status`, 'utf8'))
+    await waitUntil('the process has stopped', () => readdirSync(tasks).every(isStopped))
   }
 
   signal(signal: NodeJS.Signals): void {

@@ -93,7 +93,7 @@ async function buildLibrary(sources) {
   const [esm, cjs] = [at('packages/hearsay/dist/esm'), at('packages/hearsay/dist/cjs')]
   await bundle(entries, { dir: esm, format: 'esm' })
   // Jest cannot run import() without an experimental flag, so the CommonJS build loads optional peers with require().
-  await bundle(entries, { dir: cjs, format: 'cjs', dynamicImportInCjs: false })
+  await bundle(entries, { dir: cjs, format: 'cjs', dynamicImportInCjs: false, sourcemap: false })
   writeFileSync(join(cjs, 'package.json'), '{ "type": "commonjs" }\n')
   copyDeclarations(entries, cjs)
   for (const name of Object.keys(entries))

@@ -79,8 +79,9 @@ function unknownVariableWarnings(environment: ConfigSources['environment']): str
     .map((name) => `unknown environment variable ${name}; did you mean ${nearest(name, known) ?? CONFIG_VARIABLE}?`)
 }
 
-/** Variables that are read by the CLI client and by the project's tests. */
+/** Variables that are read by the CLI client, the lab and the project's tests. */
 const OTHER_VARIABLES = [
+  'HEARSAY_DATA',
   'HEARSAY_HTTP_ADDR',
   'HEARSAY_HTTP_VERIFY',
   'HEARSAY_FENCING_TOKEN',

@@ -126,7 +126,7 @@ describe('the OpenAPI document', () => {
     await call(a, 'PATCH tags', { delete: ['role'] })
     await call(a, 'PUT log-level', { level: 'error' })
     for (const action of ['add', 'release']) await call(a, 'POST quarantine', { action, name: 'b' })
-    await call(a, 'POST config/reload')
+    for (const route of ['POST config/reload', 'POST read-only-token']) await call(a, route)
     for (const method of ['POST', 'DELETE']) await call(a, `${method} session`)
     const other = { key: Buffer.alloc(32, 2).toString('base64') }
     for (const action of ['install', 'remove']) await call(a, `POST keys/${action}`, other)

@@ -68,7 +68,8 @@ function apply(response: FeedResponse, members: Map<string, Member>): void {
   const [changed, gone] = [response.members ?? [], response.removed ?? []]
   const previous = cluster.peek()
   const last = isReset ? undefined : previous
-  const samples = previous?.name === name && previous.uptimeMs <= uptimeMs ? previous.traffic : []
+  const samples =
+    previous !== undefined && previous.name === name && previous.uptimeMs <= uptimeMs ? previous.traffic : []
   if (isReset) members.clear()
   for (const member of changed)
     members.set(member.name, { ...member, name: member.name ?? '', tags: member.tags ?? {} })

@@ -16,11 +16,18 @@ export function useSize(element: RefObject<HTMLElement | null>): Size {
   useLayoutEffect(() => {
     const target = element.current as HTMLElement
     const measure = (): void => setSize({ width: target.clientWidth, height: target.clientHeight })
-    const observer = new ResizeObserver(measure)
+    let frame = 0
+    // A view's height may follow from its width, and resizing during the observer's callback is an error.
+    const observer = new ResizeObserver(() => {
+      cancelAnimationFrame(frame)
+      frame = requestAnimationFrame(measure)
+    })
+    measure()
     observer.observe(target)
     document.fonts.addEventListener('loadingdone', measure)
     return () => {
       observer.disconnect()
+      cancelAnimationFrame(frame)
       document.fonts.removeEventListener('loadingdone', measure)
     }
   }, [])

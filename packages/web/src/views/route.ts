@@ -16,7 +16,7 @@ addEventListener('hashchange', () => (route.value = parse()))
 /** Returns the link to a location. The segments of the path may contain any characters. */
 export function href(path: readonly string[], query: Query = {}): string {
   const search = new URLSearchParams(query).toString()
-  const segments = path.map((segment) => encodeURIComponent(segment.replace(/\p{Surrogate}/gu, '\ufffd')))
+  const segments = path.map((segment) => encodeURIComponent((segment ?? '').replace(/\p{Surrogate}/gu, '\ufffd')))
   return `#/${segments.join('/')}${search === '' ? '' : `?${search}`}`
 }
 

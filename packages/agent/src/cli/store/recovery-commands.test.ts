@@ -1,6 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { createNode } from 'hearsay'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
 import type { ProgramResult } from '../../../../../test/support/run-program.ts'
@@ -260,9 +261,9 @@ describe('the stores of an agent', () => {
     expect(levels).toEqual([level])
   })
 
-  it('are reported by leave if no other agent has opened them', async () => {
+  it('are reported by leave if no other member can take them over', async () => {
     const a = await start('a', { leaveTimeoutMs: 2000 })
-    await start('b', { join: a.node.address })
+    await using _notAnAgent = await createNode({ name: 'b', bind: '127.0.0.1:0', join: a.node.address })
     await (await a.store('on-demand')).set('key', 'value')
     expect(await run(a, 'leave')).toMatchObject({
       code: 4,

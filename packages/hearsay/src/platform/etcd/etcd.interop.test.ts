@@ -38,7 +38,7 @@ describe.concurrent('a strong store in etcd', () => {
     await write(store, put('before'))
     expect(await take(watch, 1)).toEqual(['before='])
     const next = take(watch, 1)
-    cluster.members[0]?.process.signal('SIGSTOP')
+    await cluster.members[0]?.process.pause()
     await expect(store.transact({ operations: [put('unknown')] }, { timeoutMs: 3000 })).rejects.toMatchObject({
       code: 'ERR_OUTCOME_UNKNOWN',
     })

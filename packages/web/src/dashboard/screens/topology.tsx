@@ -99,7 +99,7 @@ function describeProbes(probes: readonly RecentProbe[]): string {
 
 function listProbes(probes: readonly RecentProbe[], end: 'from' | 'to') {
   const items = probes
-    .map((probe) => [probe[end], duration(probe.rttMs)] as const)
+    .map((probe) => [probe[end] ?? 'unknown', duration(probe.rttMs)] as const)
     .sort(([a], [b]) => a.localeCompare(b))
   return items.length === 0 ? undefined : <Details items={Object.fromEntries(items)} />
 }
