@@ -263,7 +263,8 @@ describe('the stores of an agent', () => {
 
   it('are reported by leave if no other member can take them over', async () => {
     const a = await start('a', { leaveTimeoutMs: 2000 })
-    await using _notAnAgent = await createNode({ name: 'b', bind: '127.0.0.1:0', join: a.node.address })
+    await using notAnAgent = await createNode({ name: 'b', bind: '127.0.0.1:0' })
+    await notAnAgent.join(a.node.address)
     await (await a.store('on-demand')).set('key', 'value')
     expect(await run(a, 'leave')).toMatchObject({
       code: 4,
