@@ -143,7 +143,7 @@ describe('cross-validation', () => {
     ])
   })
 
-  it('reports why a message was not confirmed, blames nobody, and recovers', async () => {
+  it('reports why a message was not confirmed, blames no member, and recovers', async () => {
     const net = virtualNetwork({ seed: 6 })
     const { p, r, a } = await start(net, ['p', 'r', 'a'])
     const topic = r.topic('orders', {

@@ -210,7 +210,7 @@ describe('a store in strict mode', () => {
     expect(await run(true)).toEqual(await run(false))
   })
 
-  it('blames nobody for an untrusted writer, and accepts its records once it is trusted', async () => {
+  it('blames no member for an untrusted writer, and accepts its records once it is trusted', async () => {
     const { net, open, optionsOf } = cluster(true)
     const { privateKey, publicKey } = virtualNetwork({ strict: true, seed: 99 }).operator
     const allow = { guest: publicKey }

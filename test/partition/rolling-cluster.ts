@@ -30,7 +30,7 @@ const START_TIMEOUT_MS = 5000
 /** Five whole nodes that are replaced gracefully, while the write permission of each is watched. */
 export class RollingCluster {
   readonly net: VirtualNetwork
-  /** The nodes that have not been told to leave, oldest first. */
+  /** The nodes that have not been asked to leave, oldest first. */
   readonly nodes: HearsayNode[] = []
   /** The longest time from a node's start until it could write. */
   slowestStartMs = 0

@@ -96,11 +96,11 @@ function* wrongMemberEvents({ processes }: History): Iterable<string> {
     if (end !== undefined || view?.isClosed !== false) continue
     const byEvents = [...latest.values()].filter(({ type }) => type === 'join' || type === 'update')
     const byList = view.members.filter((member) => member.name !== name && isListedLive(member.status))
-    const [told, listed] = [byEvents.map(({ member }) => member), byList].map((members) =>
+    const [emitted, listed] = [byEvents.map(({ member }) => member), byList].map((members) =>
       members.map((member) => `${member.name} ${member.instance} v${member.tags['version']}`).sort(),
     )
-    if (!isDeepStrictEqual(told, listed))
-      yield `${name} lists [${listed?.join()}], but its events add up to [${told?.join()}]`
+    if (!isDeepStrictEqual(emitted, listed))
+      yield `${name} lists [${listed?.join()}], but its events add up to [${emitted?.join()}]`
   }
 }
 

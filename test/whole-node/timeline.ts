@@ -50,7 +50,7 @@ export const OUTAGES: readonly CauseKind[] = ['partition', 'pause', 'crash', 've
 
 export const ALL_CAUSES: readonly CauseKind[] = [...OUTAGES, 'delay', 'reset', 'broken link']
 
-/** What the timeline knows about one process. */
+/** The timeline's record of one process. */
 interface Status {
   isPaused: boolean
   /** The instances that it lists as live, by name. */

@@ -134,7 +134,7 @@ export class AgentStores {
   }
 
   /**
-   * Waits for a store's first sync, before which it cannot tell that a key is absent or that a list is complete.
+   * Waits for a store's first sync, before which it cannot confirm that a key is absent or that a list is complete.
    * @throws {HearsayError} As `store.ready()`.
    */
   async synced(store: ReplicatedStore, timeoutMs = 1000): Promise<void> {

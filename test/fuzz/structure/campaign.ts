@@ -203,7 +203,7 @@ function inputsFor(
   )
 }
 
-/** The honest nodes must be open and list each other as alive, at their real addresses, and nobody else. */
+/** The honest nodes must be open and list each other as alive, at their real addresses, and no other member. */
 function membershipProblems(honest: readonly Application[]): string[] {
   const describeLive = ({ name, address }: { name: string; address: string }, status: string): string =>
     `${name} ${status} at ${address}`

@@ -90,7 +90,7 @@ export const CRDTS: Readonly<Record<string, (node: HearsayNode, name: string) =>
     read: (sketch) => setOf(sketch.top(MAX_ITEMS).flatMap(({ item, count }) => Array<string>(count).fill(item))),
     choose: (sketch, { count }) => (count < MAX_ITEMS ? add(count, () => sketch.add(String(count))) : undefined),
   }),
-  // Two enables cannot be told apart, so there is only one.
+  // Two enables are indistinguishable, so there is only one.
   flag: define(Flag, {
     read: ({ value }) => setOf(value ? ['on'] : []),
     choose(flag, { count, random }) {
@@ -150,7 +150,7 @@ function digitsOf(number: number, base: 2 | -2): number[] {
   return positions
 }
 
-/** An item that occurs twice gets a value that nobody wrote. */
+/** An item that occurs twice gets a value that no node wrote. */
 function setOf(items: readonly (string | number)[]): Contents {
   const contents = new Map<string, string[]>()
   for (const item of items.map(String)) contents.set(item, [contents.has(item) ? `${item}, twice` : item])

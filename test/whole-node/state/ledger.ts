@@ -144,7 +144,7 @@ export class Ledger {
     write.minEnds += replicas - 1
   }
 
-  /** Records that a write has failed because of a disk. Nobody has to keep it. */
+  /** Records that a write has failed because of a disk. No node has to keep it. */
   refuse(write: Write): void {
     this.anomalies = this.anomalies.filter(({ successor }) => successor !== write)
     write.isRefused = true

@@ -25,7 +25,7 @@ const connections = new WeakMap<Socket, ClientConnection>()
 /** The connections that are sending a body. Only the first is charged for it. */
 const senders = new WeakMap<Uint8Array, Set<ClientConnection>>()
 
-/** Is told why a client's connection has been closed to make room. */
+/** Receives the reason why a client's connection has been closed to make room. */
 export type OnEvicted = (reason: string, client: string) => void
 
 /** Returns a function that logs evictions, once a minute for each client. */

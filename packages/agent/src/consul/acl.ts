@@ -3,7 +3,7 @@ import { HearsayError } from 'hearsay'
 import { checkOptionTypes } from 'hearsay/internal'
 import { type AclResource, ConsulError, type ConsulRequest, type Permissions } from './route.ts'
 
-/** What a token of the agent allows: everything, or only what the dashboard reads. */
+/** The permissions of an agent's token: everything, or only what the dashboard reads. */
 export type Role = 'owner' | 'reader'
 
 /**

@@ -102,7 +102,7 @@ export class BlockingQueries {
         await takeTurn(request.client, signal)
         state.isDirty = false
       }
-      if (signal.reason instanceof ConsulError) throw signal.reason // nobody would read the response
+      if (signal.reason instanceof ConsulError) throw signal.reason // no client would read the response
     } finally {
       clearTimeout(deadline)
       this.#woken.delete(recheck)

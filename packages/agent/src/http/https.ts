@@ -69,7 +69,7 @@ export class Https {
   /** @param onPlainText - Gets the connections of clients that do not speak TLS. */
   createServer(options: ServerOptions, timeoutMs: number, onPlainText: (socket: Socket) => void): Server {
     let loaded = this.files.current
-    // A failed handshake would not tell a client what is wrong with its certificate, so `refusal()` checks it.
+    // A failed handshake would not show a client what is wrong with its certificate, so `refusal()` checks it.
     const tls = { requestCert: this.#needsCertificate, rejectUnauthorized: false, handshakeTimeout: timeoutMs }
     const server = process.getBuiltinModule('node:https').createServer({ ...options, ...loaded, ...tls })
     const [startTls] = server.listeners('connection') as [(socket: Socket) => void]

@@ -211,7 +211,7 @@ describe('the import', () => {
     expect(importer.cluster.services.slice(1).map(({ metadata }) => metadata.name.length)).toEqual([63, 63])
   })
 
-  it('leaves other objects alone, and withdraws from a Service that somebody takes over', () => {
+  it('leaves other objects alone, and withdraws from a Service that another controller takes over', () => {
     const foreign = sliceOf(WEB, ['10.7.0.1'])
     const importer = new Importer(new FakeCluster(foreign))
     importer.settle(web('dc2', '10.2.0.1'))

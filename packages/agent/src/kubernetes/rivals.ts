@@ -17,7 +17,7 @@ export interface Rival {
 export class Rivals {
   readonly #node: Pick<HearsayNode, 'name' | 'member' | 'members'>
   readonly #silenceMs: number
-  /** By importer: the time of its latest slice. Undefined before the first observation, which proves nobody to be running. */
+  /** By importer: the time of its latest slice. Undefined before the first observation, which does not prove that any agent is running. */
   #latest: ReadonlyMap<string, string> | undefined
   readonly #active = new Map<string, { readonly members: number; readonly until: number }>()
 

@@ -23,7 +23,7 @@ export class GossipKv implements Watchable<KvEntry> {
     this.#openStore = openStore
   }
 
-  /** A replica that has not synced yet cannot tell that a key is absent, or that a list is complete. */
+  /** A replica that has not synced yet cannot confirm that a key is absent, or that a list is complete. */
   readonly read: (range: StrongRange) => Promise<Listing<KvEntry>> = shareReads(async (range) => {
     const store = await this.#open()
     if (!('key' in range) || readRecord(store, range.key) === undefined) await this.#synced(store)

@@ -24,7 +24,7 @@ function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> 
   const { query, permissions, rest } = request
   const isTree = query.has('keys') || query.has('recurse')
   const range = isTree ? { prefix: rest } : { key: requireRest(request, 'key name') }
-  // A prefix below which the token can read nothing gets an error: an empty list would tell whether keys exist there.
+  // A prefix below which the token can read nothing gets an error: an empty list would reveal whether keys exist there.
   if (!isTree || !permissions.rules.some((rule) => rule.startsWith(`kv:${rest}`)))
     permissions.require('kv', rest, 'read')
   if (isConsistentRead(request)) requireStrong(target, 'Consistent reads')

@@ -131,7 +131,7 @@ export class CatalogWriter {
     const until = performance.now() + restartPolicy(this.#node.catalog).graceMs
     const hasBooted = presence !== undefined && ![this.#bootId, ''].includes(textOf(presence.value))
     const kept = [...entries.keys()].filter((key) => !(hasBooted && key.startsWith(`${this.#node.name}\n`)))
-    // Only the other members can tell an agent that has crashed that its saved statuses are no longer valid.
+    // Only the other members can notify an agent that has crashed that its saved statuses are no longer valid.
     if (presence === undefined && entries.size > 0) await this.#node.seedsTried
     this.#inherited ??= { keys: new Set(presence === undefined ? [] : kept), until }
     return { entries, revision: presence?.modRevision ?? 0, isAnnounced: false }

@@ -19,7 +19,7 @@ interface Note {
 }
 
 interface NotesApi {
-  /** Everything that the layer has been told, in order. */
+  /** Everything that the layer has received, in order. */
   readonly log: string[]
   sendNote(to: string, text: string, channel?: 'datagram' | 'connection'): void
   notePeers(): Record<string, number | undefined>

@@ -39,7 +39,7 @@ export interface RelayedMember {
   readonly via: readonly string[]
 }
 
-/** What a {@link Router} needs from the rest of the transport. */
+/** The services that a {@link Router} needs from the rest of the transport. */
 export interface RouterListener {
   send(to: PeerId, message: TunnelMessage, needsConnection: boolean): void
   /** Returns the route of the connection to a peer, or `undefined` if that is direct or there is none. */
@@ -48,7 +48,7 @@ export interface RouterListener {
   accept(relayHost: string): ResumableSocket
 }
 
-/** What is known about the paths of a socket that is stalled or relayed. */
+/** The state of the paths of a socket that is stalled or relayed. */
 class Search {
   readonly nonce: number
   check: Socket | undefined

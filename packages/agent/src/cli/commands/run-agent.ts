@@ -121,7 +121,7 @@ function leaveOnSignals(
     }, maxLeaveMs(leaveTimeoutMs)).unref()
     void Promise.all([starting, signal !== 'SIGTERM' || isHostStopping()]).then(
       async ([agent, isStop]) => {
-        // A seed may have admitted the agent already, and must be known to be told of the leave.
+        // A seed may have admitted the agent already, and must be known to be notified of the leave.
         if (agent.node.members().length === 1) await Promise.race([agent.node.seedsTried, sleep(JOIN_WAIT_MS)])
         return agent.leave({ restart: true, keepServices: !isStop })
       },

@@ -34,7 +34,7 @@ export async function probeHttp(check: Check, signal: AbortSignal): Promise<Chec
   }
 }
 
-/** Hides credentials and the query, because everybody who may discover a service can read its checks' output. */
+/** Hides credentials and the query, because every client that may discover a service can read its checks' output. */
 function redactUrl(url: string): string {
   return url
     .replace(/#.*/s, '')

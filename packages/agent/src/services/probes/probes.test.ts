@@ -150,7 +150,7 @@ describe.concurrent('other checks', () => {
 
 describe('a thousand checks', () => {
   it('start a few at a time, and those that hang delay no other', async () => {
-    let [started, mostPerTurn] = [0, 0]
+    let [started, maxPerTurn] = [0, 0]
     const count = (): void => void started++
     const { subscribe, unsubscribe } = await import('node:diagnostics_channel')
     subscribe('net.client.socket', count)
@@ -165,10 +165,10 @@ describe('a thousand checks', () => {
     for (const isDone = (): boolean => started >= 1200; !isDone(); ) {
       const before = started
       await new Promise(setImmediate)
-      mostPerTurn = Math.max(mostPerTurn, started - before)
+      maxPerTurn = Math.max(maxPerTurn, started - before)
     }
     unsubscribe('net.client.socket', count)
     expect(await run({ http: await serve((_request, response) => response.end()) })).toMatch(/^passing/)
-    expect(mostPerTurn).toBeLessThan(100)
+    expect(maxPerTurn).toBeLessThan(100)
   })
 })

@@ -424,7 +424,7 @@ describe('bad input', () => {
     expect(() => a.io.serverSideEmit('bad', fromClients.at(-1)?.[1])).toThrow(withCode('ERR_NOT_PLAIN'))
   })
 
-  it.each(values.slice(0, 3))('%s is an error for the caller, and reaches nobody', async (_name, value, code) => {
+  it.each(values.slice(0, 3))('%s is an error for the caller, and reaches no client', async (_name, value, code) => {
     const { net, a, b } = await start()
     expect(() => a.io.emit('bad', value)).toThrow(withCode(code))
     expect(() => a.io.serverSideEmit('bad', value)).toThrow(withCode(code))

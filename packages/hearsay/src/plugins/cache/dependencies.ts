@@ -83,7 +83,7 @@ export function packValue(
 
 /**
  * Reverses {@link packValue} for a load that started at `loadedAt` or later. Returns `undefined` unless this node has the
- * caches of all dependencies open, and can tell that none has been invalidated.
+ * caches of all dependencies open, and can confirm that none has been invalidated.
  */
 export function unpackValue(
   bytes: Uint8Array,

@@ -27,7 +27,7 @@ export function keyOf(node: string, serviceId = ''): string {
   return `${node}\n${serviceId}`
 }
 
-/** Returns the key and the JSON value of a record. What the key holds, and what is empty, is left out of the value. */
+/** Returns the key and the JSON value of a record. The value omits empty fields and those in the key. */
 export function encodeRecord(record: CatalogRecord): readonly [key: string, json: string] {
   if (record.kind === 'restart') {
     const { graceMs, isAnnounced, hasLocalNodes = false, bootId } = record

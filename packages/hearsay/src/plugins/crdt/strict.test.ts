@@ -216,7 +216,7 @@ describe('CRDTs in strict mode', () => {
     expect([a.value.value, blamed()]).toEqual([0, ['m']])
   })
 
-  it('refuse the updates of a key that they do not trust, and blame nobody', async () => {
+  it('refuse the updates of a key that they do not trust, and blame no member', async () => {
     const net = virtualNetwork({ strict: true })
     const { privateKey, publicKey } = net.operator
     const allow = { guest: publicKey }

@@ -100,7 +100,7 @@ describe('discovery', () => {
     await expect(discover('missing')).rejects.toMatchObject({ code: 'ERR_UNAVAILABLE' })
   })
 
-  test('only replicated services are copied unasked, and a copy that nobody uses is dropped', async () => {
+  test('only replicated services are copied unasked, and a copy that no node uses is dropped', async () => {
     const { net, asker, home, far } = await start()
     const before = wanBytes(far)
     far.member.catalog.register({ name: 'large', tags: randomTexts(100) })

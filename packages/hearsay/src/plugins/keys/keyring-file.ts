@@ -62,7 +62,7 @@ export async function writeRetiring(
   })
 }
 
-/** What a node remembers about its keys, in a file next to the keyring. Keys appear as their {@link hashKey}. */
+/** The history of a node's keys, in a file next to the keyring. Keys appear as their {@link hashKey}. */
 export interface KeyHistory {
   /** The keys that were removed, or replaced as the primary key, oldest first. */
   readonly retired: readonly string[]

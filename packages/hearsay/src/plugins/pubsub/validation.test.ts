@@ -153,7 +153,7 @@ describe('blame', () => {
     ['hangs', never, 'did not finish within 50 ms'],
     ['returns false', () => false, 'returned false'],
     ['returns nothing', async () => {}, 'returned undefined'],
-  ])('falls on nobody while our own validator %s', async (_, broken, problem) => {
+  ])('falls on no member while our own validator %s', async (_, broken, problem) => {
     const [net, a, b] = await cluster()
     let current = broken
     const topic = b.topic('orders', { validate: () => current() as Verdict, validationTimeoutMs: 50 })

@@ -1,6 +1,6 @@
 import type { Host } from '../../host/host.ts'
 
-/** The shortest phase. A request needs a round trip to arrive after it was told that a key is lent. */
+/** The shortest phase. A request needs a round trip to arrive after it was notified that a key is lent. */
 const MIN_PHASE_MS = 100
 
 /** A key that has to move, and is still in use. */
@@ -13,7 +13,7 @@ interface Loan {
 
 /**
  * Breaks the deadlock of handlers that call each other while their keys move: a key waits for its handler, which waits
- * for another key. Nobody else serves such a key yet, so its old owner can admit more requests. If it always did, a busy
+ * for another key. No other node serves such a key yet, so its old owner can admit more requests. If it always did, a busy
  * key would never move, so each key alternates between open and closed phases of random length. A key that is closed
  * while the keys that it calls are open becomes idle, and moves.
  */

@@ -312,7 +312,7 @@ describe('recorded queries', () => {
     expect(seen).toEqual([])
   })
 
-  it('are told apart from a new query that overtakes the response to the join', async () => {
+  it('are distinguished from a new query that overtakes the response to the join', async () => {
     const { net, a, b } = await cluster()
     const d = await net.createNode({ name: 'd', join: 'a', key })
     const seen = record([d])

@@ -99,7 +99,7 @@ describe('singleton', () => {
     net.partition(
       [holder.node],
       net.nodes.filter((node) => node !== holder.node),
-    ) // it must not need to be told
+    ) // it must not need a notification
     net.resume(holder.node)
     await net.settle(once(holder.job, 'stop'), 5)
     net.heal()
@@ -207,7 +207,7 @@ describe('singleton', () => {
     expect(log).toEqual([])
   })
 
-  it('waits in close() for as long as handoffTimeoutMs allows, and warns if it is told to wait less', async () => {
+  it('waits in close() for as long as handoffTimeoutMs allows, and warns if it is asked to wait less', async () => {
     for (const timeoutMs of [undefined, 1000]) {
       const { net, add } = createCluster()
       const task: SingletonTask = ({ signal }) => once(signal, 'abort').then(() => net.sleep(25_000))

@@ -27,7 +27,7 @@ export interface Scenario {
   readonly faults: FaultSchedule
   /** The user events to send. */
   readonly events: readonly ScenarioEvent[]
-  /** What the application and its operator do during the run. */
+  /** The actions of the application and its operator during the run. */
   readonly actions: readonly ScenarioAction[]
   /** The properties to check. */
   readonly properties: readonly ScenarioProperty[]

@@ -69,7 +69,7 @@ export class Workload {
     })
   }
 
-  /** Returns whether a machine's latest node was told to leave. */
+  /** Returns whether a machine's latest node was asked to leave. */
   isLeaving(index: number): boolean {
     return this.#leaving.has(this.#cluster.latest(index))
   }

@@ -36,7 +36,7 @@ export class Watermark {
   /** Set while the plugin asks other members whether a missing member runs it, to the names that they have given. */
   searching: readonly string[] | undefined
 
-  /** @param settledAt - Returns the time before which the view has all of this node's invalidations, if it can tell. */
+  /** @param settledAt - Returns the time before which the view has all of this node's invalidations, if that is known. */
   constructor(env: InvalidationEnv, node: InvalidationNode, view: View, settledAt: () => number | undefined) {
     this.#env = env
     this.#node = node

@@ -126,9 +126,9 @@ export interface Status {
   readonly clock: number
   /** Whether this ends the response to a request for messages. */
   readonly isResponse: boolean
-  /** In response to `since`: the last message that was published before that time, if the sender can tell. */
+  /** In response to `since`: the last message that was published before that time, if the sender knows it. */
   readonly start?: number | undefined
-  /** In response to `since`: the sender cannot tell, because it has dropped messages from around that time. */
+  /** In response to `since`: the sender does not know, because it has dropped messages from around that time. */
   readonly isStartLost: boolean
   /** The sender lacks the messages before `first` because it subscribed later, so others may still retain them. */
   readonly isPartial: boolean

@@ -326,7 +326,7 @@ export class Publisher {
 
   onSubscriptions(from: PeerId, { hello, base, version, isSnapshot, added, removed }: Subscriptions): void {
     const member = this.#members.get(from)
-    // a member that was told that this node publishes would otherwise repeat its subscriptions for ever
+    // a member that was notified that this node publishes would otherwise repeat its subscriptions for ever
     if (member === undefined) return this.discover()
     if (base === member.known || (base < member.known && version > member.known)) {
       const kept = new Set(isSnapshot ? added : [])

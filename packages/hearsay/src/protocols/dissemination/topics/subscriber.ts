@@ -79,7 +79,7 @@ class Stream implements StreamInfo {
   isConnected = false
   /** The last message that is known to exist. */
   head = 0
-  /** The last message that the application has received, or has been told is lost. */
+  /** The last message that the application has received, or that was reported to it as lost. */
   consumed = 0
   /** By first sequence number. */
   readonly pending = new Map<number, PendingBatch>()
@@ -513,7 +513,7 @@ export class Subscriber implements PublisherListener {
 
   /** Another subscriber's loss is not final, because the publisher may still have the messages. */
   #onPeerStatus(from: PeerId, stream: Stream, { head, first, start, isStartLost, isPartial }: Status): void {
-    // a peer that has nothing newer may be behind, and so cannot tell where the subscription starts
+    // a peer that has nothing newer may be behind, and so cannot determine where the subscription starts
     if (stream.log === undefined && start === head) stream.floor = Math.max(stream.floor ?? 0, head)
     else if (stream.log === undefined && start !== undefined) {
       stream.isUnverified = true

@@ -159,7 +159,7 @@ export class ConfigurationAgreement {
 
   /**
    * Members that have left are not counted. A restarted member has lost its votes, and may have adopted a configuration
-   * that only the missing members know, so it is counted unless nobody is missing. If no members remain, all expected nodes
+   * that only the missing members know, so it is counted unless no member is missing. If no members remain, all expected nodes
    * must be present.
    */
   #isMajorityOf({ members }: Configuration, present: ReadonlySet<InstanceId>): boolean {

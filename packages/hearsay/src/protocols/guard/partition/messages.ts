@@ -104,7 +104,7 @@ export interface Sightings extends Message {
   readonly tag: typeof PARTITION_TAGS.request | typeof PARTITION_TAGS.response | typeof PARTITION_TAGS.more
   readonly from: InstanceId
   readonly sightings: readonly AgedRecord[]
-  /** The known leases, if a record has a vote: whoever adopts a configuration must know what the previous one granted. */
+  /** The known leases, if a record has a vote: a node that adopts a configuration must know what the previous one granted. */
   readonly leases?: readonly LeaseRecord[] | undefined
 }
 

@@ -36,7 +36,7 @@ export class RepairRound {
 
   /**
    * Returns the state to publish. The data layer's progress covers only the peers that it knows, so it is incomplete
-   * while it looks for them, and while a node that takes part in the round is unreachable.
+   * while it looks for them, and while a node that participates in the round is unreachable.
    */
   state(progress: RepairProgress, now: number): DataState {
     const isConnected = this.#table

@@ -89,7 +89,7 @@ export class Serf implements Layer<SerfMessage> {
   readonly #reconnector: Reconnector
   readonly #pruned = new PrunedNames()
   /**
-   * The events and queries that overtook the response to the first join. Only a peer's clocks tell whether they are new or
+   * The events and queries that overtook the response to the first join. Only a peer's clocks show whether they are new or
    * replayed.
    */
   #held: HeldMessage[] | undefined

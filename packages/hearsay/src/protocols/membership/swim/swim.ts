@@ -455,7 +455,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
 
   /**
    * Raises the health score after a local pause, since any missed acks were this node's fault. After a pause that was long
-   * enough to be declared dead, pings a few members, which then tell this node so.
+   * enough to be declared dead, pings a few members, which then report that to this node.
    */
   #onLag(ms: number): void {
     const { options, table } = this.#context

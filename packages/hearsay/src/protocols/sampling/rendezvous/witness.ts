@@ -26,7 +26,7 @@ const DETECTION_MS = 10_000
 
 /**
  * Returns the trackers of an interest if all of them may have been cut off together, and otherwise none. No live member
- * can then tell whether the missing members have the interest.
+ * can then determine whether the missing members have the interest.
  *
  * @param liveBefore - Returns the live members that had joined by a time. Later ones may have got no registrations.
  */

@@ -2,7 +2,7 @@ import { HearsayError } from '../../../base/errors.ts'
 import { OptionError } from '../../../base/option-error.ts'
 import type { ReplicaContext } from './crdt.ts'
 
-/** What the application has added to each replica's state. */
+/** The amount that the application has added to each replica's state. */
 const ADDED = new WeakMap<object, number>()
 
 /** Returns `amount`. @throws {OptionError} Unless it is an integer from 1 to 2^53 - 1. */

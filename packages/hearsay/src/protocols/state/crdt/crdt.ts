@@ -41,7 +41,7 @@ export interface CrdtState<Self> {
   positions?(): Iterable<readonly [id: string, position: number]>
   /** In strict mode: returns a state that includes `own`, without content that this state has removed. May modify `own`. */
   compact?(own: Self): Self
-  /** In strict mode: returns whether merging `other` would change nothing. Needed only if `merge` cannot tell. */
+  /** In strict mode: returns whether merging `other` would change nothing. Needed only if `merge` cannot detect that. */
   includes?(other: Self): boolean
 }
 

@@ -88,7 +88,7 @@ export class EscrowLedger implements CrdtState<EscrowLedger> {
     return this.#accounts.keys()
   }
 
-  /** A suspicion refers to an incarnation, so that nobody can report one that is too high to refute. */
+  /** A suspicion refers to an incarnation, so that no member can report one that is too high to refute. */
   positions(): Map<string, number> {
     const positions = new Map<string, number>()
     for (const replica of [...this.#accounts.keys(), ...this.#suspicions.keys()])

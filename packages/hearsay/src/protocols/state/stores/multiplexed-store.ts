@@ -177,7 +177,7 @@ export class MultiplexedStore {
     this.#setStatus(this.#status | REPLICA_STATUS.failed)
   }
 
-  /** Takes part in syncs again, and repairs what this replica has missed or could not send. */
+  /** Participates in syncs again, and repairs what this replica has missed or could not send. */
   onStorageRecovery(): void {
     this.#unsavedBytes = 0
     this.replica.isStorageFailing = false

@@ -3,7 +3,7 @@ import { mayWrite, ownerOf } from '../crdt/ownership.ts'
 import { MAX_STATE_BYTES, tooLarge } from '../crdt/size-limits.ts'
 import { MAX_PIECES, type Piece, PieceError, type PieceScope, signPiece, type UnsignedPiece } from './pieces.ts'
 
-/** A piece takes part in at most this many failed comparisons, so that false ranges cannot cause quadratic decoding. */
+/** A piece is included in at most this many failed comparisons, so that false ranges cannot cause quadratic decoding. */
 const MAX_MISMATCHES = 8
 /** The limit of one author's pieces, together with those that have none. The rest stays available to the other members. */
 const MAX_AUTHOR_BYTES = 0.75 * MAX_STATE_BYTES
