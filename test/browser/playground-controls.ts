@@ -62,6 +62,23 @@ export async function useTheControls(app: PlaygroundPage, report: Report): Promi
   await app.reach(1000)
 }
 
+/** A copy is confirmed for two seconds, also if the previous one is still being confirmed. */
+export async function copyTwice(app: PlaygroundPage, report: Report): Promise<void> {
+  const shownMs = await app.button('Copy link').evaluate(async (button: HTMLElement) => {
+    const nextLabel = () =>
+      new Promise((resolve) => new MutationObserver(resolve).observe(button, { characterData: true, subtree: true }))
+    button.click()
+    await nextLabel()
+    await new Promise((resolve) => setTimeout(resolve, 500))
+    const copiedAt = performance.now()
+    button.click()
+    do await nextLabel()
+    while (button.textContent !== 'Copy link')
+    return performance.now() - copiedAt
+  })
+  report.expect(shownMs > 1900, `a second copy was confirmed for only ${Math.round(shownMs)} ms`)
+}
+
 /** With reduced motion nothing moves by itself. A tap selects a node. */
 export async function visitOnAPhone(browser: Browser, url: string, report: Report): Promise<void> {
   const phone = { viewport: { width: 360, height: 740 }, hasTouch: true, reducedMotion: 'reduce' } as const

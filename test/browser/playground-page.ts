@@ -109,9 +109,15 @@ export class PlaygroundPage implements AsyncDisposable {
 
   /** Returns the link that "Copy link" puts on the clipboard. */
   async copyLink(): Promise<string> {
+    await this.page.evaluate(() => navigator.clipboard.writeText('no link'))
     await this.page.getByRole('button', { name: /Copy link|Link copied/ }).click()
-    await this.button('Link copied').waitFor()
-    return this.page.evaluate(() => navigator.clipboard.readText())
+    return this.page.evaluate(async () => {
+      for (const deadline = performance.now() + 60_000; performance.now() < deadline; ) {
+        const text = await navigator.clipboard.readText()
+        if (text !== 'no link') return text
+      }
+      throw new Error('no link was copied')
+    })
   }
 
   log(): Promise<string> {

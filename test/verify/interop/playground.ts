@@ -40,6 +40,7 @@ export const check: Check = {
 
     await withPage('the first visit, the controls and the views', async (app) => {
       await app.reach(1500)
+      await controls.copyTwice(app, report)
       await controls.openBadLinks(app, report)
       await clock.rewindAndBranch(app, report)
       await controls.useTheControls(app, report)

@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import { Details } from '../views/parts.tsx'
 import { linkTo } from './address.ts'
 import { frame, playing, run, snapshot } from './state.ts'
@@ -11,10 +11,7 @@ export function Share() {
   const dialog = useRef<HTMLDialogElement>(null)
   const [isOpen, setOpen] = useState(false)
   const [isCopied, setCopied] = useState(false)
-  useEffect(() => {
-    const timer = setTimeout(() => setCopied(false), CONFIRMATION_MS)
-    return () => clearTimeout(timer)
-  }, [isCopied])
+  const confirmation = useRef<ReturnType<typeof setTimeout>>(undefined)
   const open = (): void => {
     playing.value = false
     setOpen(true)
@@ -23,6 +20,8 @@ export function Share() {
   const copy = async (): Promise<void> => {
     await navigator.clipboard.writeText(linkTo(run.peek(), frame.peek()?.nowMs ?? 0))
     setCopied(true)
+    clearTimeout(confirmation.current)
+    confirmation.current = setTimeout(() => setCopied(false), CONFIRMATION_MS)
   }
   // Without access to the clipboard, the dialog shows the link.
   return (
