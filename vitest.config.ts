@@ -18,10 +18,10 @@ export const INTEROP: string[] = ['test/verify/interop/*.ts', '{packages/*/src,t
  */
 const LOOPBACK = [
   'test/verify/loopback/*.ts',
-  'test/{compatibility,docs,e2e,release,support,sweep}/**/*.test.ts',
+  'test/{compatibility,docs,e2e,release,support}/**/*.test.ts',
   'packages/hearsay/src/platform/**/*.test.ts',
   'packages/hearsay/src/**/{real-*,fake-timers}.test.ts',
-  'packages/hearsay/src/plugins/{accrual/accrual,keys/keyring-file,keys/rejoin-after-rotation,pubsub/backpressure}.test.ts',
+  'packages/hearsay/src/features/{accrual/accrual,keys/keyring-file,keys/rejoin-after-rotation,topics/backpressure}.test.ts',
   'packages/hearsay/src/transport/stream-exchanges.test.ts',
   'packages/agent/src/**/*.test.ts',
   'packages/lab/src/{cli,sweep,workers}/**/*.test.ts',
@@ -46,11 +46,12 @@ const QUICK = [
 const SLOW = [
   'packages/hearsay/src/transport/replay.test.ts',
   'packages/hearsay/src/**/{real-*,simulated,fake-timers,accrual,timing-wheel,lzw,healing}.test.ts',
-  'packages/hearsay/src/{sim,protocols/detection,protocols/dissemination/{pubsub,relay,rumor}}/**/*.test.ts',
-  'packages/hearsay/src/protocols/state/crdt/{lww-map,faulty-member}.test.ts',
-  'packages/hearsay/src/plugins/{catalog,endpoint-state,federation,gossipsub,relay,rumor}/*.test.ts',
-  'packages/hearsay/src/plugins/{crdt/{limits,restarts,strict},partition/{healed,rolling-restart}}.test.ts',
-  'packages/hearsay/src/plugins/{ring/handoff,shared/ready,singleton/singleton,store/retention}.test.ts',
+  'packages/hearsay/src/{sim,membership/detection,features/{gossipsub,relay,rumor}}/**/*.test.ts',
+  'packages/hearsay/src/features/crdt/protocol/types/{lww-map,faulty-member}.test.ts',
+  'packages/hearsay/src/features/{catalog,endpoint-state,federation}/*.test.ts',
+  'packages/hearsay/src/features/{crdt/{limits,restarts,strict},partition/{healed,rolling-restart}}.test.ts',
+  'packages/hearsay/src/features/{ring/handoff,singleton/singleton,store/retention}.test.ts',
+  'packages/hearsay/src/plugin-api/ready.test.ts',
   'packages/hearsay/src/platform/{http/*,discovery/*,programs/*,backpressure,exceptions,identity}.test.ts',
 ]
 

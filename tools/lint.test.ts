@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { cyclesRule, packagesRule, ranksRule, studiesRule } from './lint/import-rules.ts'
+import { cyclesRule, featuresRule, packagesRule, ranksRule, studiesRule } from './lint/import-rules.ts'
 import { namesRule, portabilityRule, testsRule } from './lint/layout-rules.ts'
 import {
   anyRule,
@@ -33,8 +33,9 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
     rule: ranksRule,
     caught: {
       'packages/hearsay/src/base/a.ts': "import { b } from '../core/b.ts'",
-      'packages/hearsay/src/protocols/membership/a.ts': "import type { B } from '../sampling/b.ts'",
-      'packages/hearsay/src/sim/a.ts': "export * from '../protocols/membership/swim/swim.ts'",
+      'packages/hearsay/src/features/a/protocol/a.ts': "import type { B } from '../../b/protocol/b.ts'",
+      'packages/hearsay/src/features/a/protocol/b.ts': "import type { B } from '../index.ts'",
+      'packages/hearsay/src/sim/a.ts': "export * from '../membership/swim/swim.ts'",
       'packages/hearsay/src/core/a.ts': "type A = import('../node/api.ts').Member",
       'packages/hearsay/src/node/a.ts': "import '../../tools/lint.ts'",
       'packages/agent/src/a.ts': "import '../../hearsay/src/base/b.ts'",
@@ -42,12 +43,24 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
     },
     allowed: {
       'packages/hearsay/src/core/a.ts': "import { b } from '../base/b.ts'",
-      'packages/hearsay/src/protocols/membership/swim/a.ts': "import { b } from '../b.ts'",
+      'packages/hearsay/src/membership/swim/a.ts': "import { b } from '../b.ts'",
       'packages/hearsay/src/testing/a.ts':
         "import { sim } from '../sim/sim.ts'\nimport { node } from '../node/node.ts'",
       'packages/hearsay/src/base/a.ts': "// import { b } from '../core/b.ts'",
       'packages/hearsay/src/base/a.test.ts': "import { b } from '../core/b.ts'",
       'packages/hearsay/src/index.ts': "export * from './node/api.ts'",
+    },
+  },
+  {
+    rule: featuresRule,
+    caught: {
+      'packages/hearsay/src/features/a/a.ts': "import '../b/b.ts'",
+      'packages/hearsay/src/features/a/index.ts': "import '../b/protocol/index.ts'",
+      'packages/hearsay/src/platform/a.ts': "import '../features/b/protocol/b.ts'",
+    },
+    allowed: {
+      'packages/hearsay/src/features/a/a.ts': "import '../b/index.ts'\nimport './protocol/a.ts'",
+      'packages/hearsay/src/index.ts': "export * from './features/b/b.ts'",
     },
   },
   {
@@ -102,17 +115,17 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
     rule: hostRule,
     caught: {
       'packages/hearsay/src/node/a.ts': "import { readFileSync } from 'node:fs'",
-      'packages/hearsay/src/plugins/a/a.ts': 'const at = Date.now()',
-      'packages/hearsay/src/plugins/a/b.ts': 'const at = new Date()',
-      'packages/hearsay/src/plugins/a/c.ts': 'const at = Date(0)',
+      'packages/hearsay/src/features/a/a.ts': 'const at = Date.now()',
+      'packages/hearsay/src/features/a/b.ts': 'const at = new Date()',
+      'packages/hearsay/src/features/a/c.ts': 'const at = Date(0)',
       'packages/hearsay/src/transport/a.ts': 'setTimeout(f, 1)',
       'packages/hearsay/src/testing/a.ts': 'Buffer.from(text)',
     },
     allowed: {
       'packages/hearsay/src/platform/a.ts': "import { readFileSync } from 'node:fs'\nsetTimeout(f, 1)",
-      'packages/hearsay/src/plugins/a/a.ts': 'await f()\nhost.setTimeout(f, 1)',
-      'packages/hearsay/src/plugins/a/b.ts': 'new Date(ms)\nDate.prototype.getTime',
-      'packages/hearsay/src/plugins/a/a.test.ts': 'Buffer.from(text)',
+      'packages/hearsay/src/features/a/a.ts': 'await f()\nhost.setTimeout(f, 1)',
+      'packages/hearsay/src/features/a/b.ts': 'new Date(ms)\nDate.prototype.getTime',
+      'packages/hearsay/src/features/a/a.test.ts': 'Buffer.from(text)',
     },
   },
   {

@@ -34,7 +34,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: docker build --file deploy/Dockerfile --tag hearsay .
       - run: docker run --detach --name agent --env HEARSAY_DATA_DIR=/tmp/data hearsay agent --bind 127.0.0.1:7946
-      - run: docker exec --interactive agent sh < test/deploy/check-image.sh
+      - run: docker exec --interactive agent sh < test/release/deploy/check-image.sh
       - if: failure()
         run: docker logs agent
   audit:

@@ -1,19 +1,14 @@
 import { Rng } from '../../packages/hearsay/src/base/rng.ts'
-import {
-  AnyResponder,
-  type Responder,
-  type Initiator,
-  AutoInitiator,
-  type MethodChoice,
-  CodedSet,
-  type Item,
-  ItemSet,
-  MerkleInitiator,
-  RangeResponder,
-  RangeInitiator,
-  RatelessInitiator,
-  Reconciler,
-} from '../../packages/hearsay/src/protocols/state/index.ts'
+import { AnyResponder } from '../../packages/hearsay/src/features/reconcile/any-responder.ts'
+import { AutoInitiator, type MethodChoice } from '../../packages/hearsay/src/features/reconcile/auto/auto.ts'
+import { ItemSet } from '../../packages/hearsay/src/features/reconcile/items/item-set.ts'
+import type { Item } from '../../packages/hearsay/src/features/reconcile/items/item.ts'
+import { MerkleInitiator } from '../../packages/hearsay/src/features/reconcile/merkle/merkle.ts'
+import type { Initiator, Responder } from '../../packages/hearsay/src/features/reconcile/protocol.ts'
+import { RangeInitiator, RangeResponder } from '../../packages/hearsay/src/features/reconcile/ranges/negentropy.ts'
+import { CodedSet } from '../../packages/hearsay/src/features/reconcile/rateless/coded-set.ts'
+import { RatelessInitiator } from '../../packages/hearsay/src/features/reconcile/rateless/rateless.ts'
+import { Reconciler } from '../../packages/hearsay/src/features/reconcile/reconciler.ts'
 
 /** The sets to reconcile. */
 export interface ReconcilePlan {

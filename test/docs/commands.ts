@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { type Command, CommanderError } from 'commander'
+import { globSync } from 'tinyglobby'
 import { createFullProgram } from '../../packages/agent/src/cli/program.ts'
 import { createProgram } from '../../packages/lab/src/cli/program.ts'
 import { chooseStudy } from '../../packages/lab/src/cli/studies/choose-study.ts'
@@ -21,7 +22,10 @@ const { scripts } = JSON.parse(readFileSync(inProject('package.json'), 'utf8')) 
 const NAMED: readonly (readonly [RegExp, (name: string) => boolean])[] = [
   [/npm run ([a-z][\w:]*)/g, (name) => name in scripts],
   [/npm run (?:verify|nightly) -- ([a-z][\w-]*)/g, (name) => listChecks().some((check) => check.name === name)],
-  [/npm run bench -- ([a-z][\w-]*)/g, (name) => existsSync(inProject(`bench/${name}.ts`))],
+  [
+    /npm run bench -- ([a-z][\w-]*)/g,
+    (name) => globSync(`bench/*/${name}.bench.ts`, { cwd: inProject('.') }).length > 0,
+  ],
   [/node \.build\/([\w/-]+)\.js/g, (path) => existsSync(inProject(`${path}.ts`))],
   [/hearsay-lab study run ([a-z][\w-]*)/g, (name) => studies.some((study) => study.name === name)],
   [/hearsay-lab experiment run ([a-z][\w-]*)/g, (name) => experiments.some(({ id }) => id === name)],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { PROJECT } from '../support/project.ts'
-import { compile } from '../types/compile.ts'
+import { compile } from '../compatibility/types/compile.ts'
 import { allExamples, ENTRY_POINTS, PRELUDE } from './docstring-examples.ts'
 import { examplesIn } from './docstrings.ts'
 

@@ -1,7 +1,7 @@
 // Joins the strict cluster of scenarios.sh as web-3, and sends a proof that it has signed two versions of a message.
 import { readFileSync } from 'node:fs'
 import { createNode } from '../../packages/hearsay/src/index.ts'
-import { evidenceAttacker } from '../byzantine/evidence.ts'
+import { evidenceAttacker } from '../simulation/byzantine/evidence.ts'
 
 const read = (file: string): string => readFileSync(file, 'utf8').trim()
 const node = await createNode({

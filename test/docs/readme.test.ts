@@ -13,7 +13,7 @@ import {
 } from './extract.ts'
 import { markdownBelow } from './pages.ts'
 import { testExamples } from './run-examples.ts'
-import { CHECKERS } from '../whole-node/checkers.ts'
+import { CHECKERS } from '../simulation/whole-node/checkers.ts'
 
 const ROOT = inProject('.')
 
@@ -67,7 +67,9 @@ describe('the guarantees in the README', () => {
     const rows = table.trimEnd().split('\n').slice(2)
     expect(rows.length).toBeGreaterThan(5)
     expect(rows.filter((row) => !/\]\(test\/[^)]+\.ts\) \|$/.test(row))).toEqual([])
-    const named = [...table.matchAll(/\[([^\]]+)\]\(test\/whole-node\/checkers\.ts\)/g)].map(([, name]) => name)
+    const named = [...table.matchAll(/\[([^\]]+)\]\(test\/simulation\/whole-node\/checkers\.ts\)/g)].map(
+      ([, name]) => name,
+    )
     expect(CHECKERS.map(({ name }) => name)).toEqual(expect.arrayContaining(named))
   })
 })

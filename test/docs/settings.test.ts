@@ -5,13 +5,14 @@ import { flagName, SETTINGS, variableName } from '../../packages/agent/src/confi
 import {
   ACCRUAL_DEFAULTS,
   adaptiveSettings,
-} from '../../packages/hearsay/src/protocols/detection/phi/evidence/options.ts'
-import { RETENTION_DEFAULTS } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
-import { PARTITION_DEFAULTS } from '../../packages/hearsay/src/protocols/guard/index.ts'
-import { REPUTATION_DEFAULTS } from '../../packages/hearsay/src/protocols/guard/reputation/options.ts'
-import { SERF_DEFAULTS } from '../../packages/hearsay/src/protocols/membership/serf/options.ts'
-import { PROFILES } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
-import { aggregationOptions, storeOptions } from '../../packages/hearsay/src/protocols/state/index.ts'
+} from '../../packages/hearsay/src/membership/detection/phi/evidence/options.ts'
+import { RETENTION_DEFAULTS } from '../../packages/hearsay/src/features/topics/protocol/options.ts'
+import { PARTITION_DEFAULTS } from '../../packages/hearsay/src/features/partition/protocol/options.ts'
+import { REPUTATION_DEFAULTS } from '../../packages/hearsay/src/features/reputation/protocol/options.ts'
+import { SERF_DEFAULTS } from '../../packages/hearsay/src/membership/serf/options.ts'
+import { PROFILES } from '../../packages/hearsay/src/membership/swim/options.ts'
+import { aggregationOptions } from '../../packages/hearsay/src/features/aggregate/protocol/options.ts'
+import { storeOptions } from '../../packages/hearsay/src/features/store/protocol/replica/options.ts'
 import { STORM_DEFAULTS } from '../../packages/hearsay/src/transport/storm-api.ts'
 
 const page = readFileSync(fileURLToPath(new URL('../../docs/reference/settings.md', import.meta.url)), 'utf8')

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { createNode } from '../../packages/hearsay/src/index.ts'
-import { admissionAttacker } from '../byzantine/admission.ts'
+import { admissionAttacker } from '../simulation/byzantine/admission.ts'
 
 // regression: invented-members
 it('detects a crash before it has removed the invented members around it', async () => {

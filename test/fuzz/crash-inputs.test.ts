@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { PacketCodec, StreamCodec, WireError, type WireOptions } from '../../packages/hearsay/src/codec/index.ts'
 import { AddressBook, type Message, PACKET, type Packet, packet } from '../../packages/hearsay/src/core/index.ts'
-import { type Alive, type PushPull, SWIM_TAGS } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
+import { type Alive, type PushPull, SWIM_TAGS } from '../../packages/hearsay/src/membership/swim/messages.ts'
 import { NodeCrypto } from '../../packages/hearsay/src/platform/node-crypto.ts'
 import { Keyring } from '../../packages/hearsay/src/transport/keyring.ts'
 import { fromHex, loadVectors, type Vector } from '../vectors/vector-files.ts'

@@ -1,6 +1,6 @@
 import { PacketCodec, StreamCodec, WireError, type WireOptions } from '../../packages/hearsay/src/codec/index.ts'
 import { AddressBook, type Message, PACKET, type Packet, type PeerId } from '../../packages/hearsay/src/core/index.ts'
-import { SWIM_TAGS, type SwimMessage } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
+import { SWIM_TAGS, type SwimMessage } from '../../packages/hearsay/src/membership/swim/messages.ts'
 
 /**
  * The maximum number of members that a flood may forge. Without encryption any sender can forge members; this test is

@@ -1,25 +1,25 @@
-import { randomInt, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import { COMMANDS } from '../../packages/agent/src/rpc/commands.ts'
 import { RequestReader } from '../../packages/agent/src/rpc/request-reader.ts'
-import { RpcFrameReader } from '../../packages/hearsay/src/codec/libp2p/rpc-frames.ts'
-import { decodeRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-reader.ts'
-import { sizeOfRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-size.ts'
-import { encodeRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-writer.ts'
+import { randomInt, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import {
-  ALERTMANAGER_PARTS,
   coordinateCodec,
   PacketCodec,
-  type WireCipher,
   StreamCodec,
+  type WireCipher,
   WireError,
   type WireOptions,
 } from '../../packages/hearsay/src/codec/index.ts'
 import { AddressBook, type Message, PACKET, type Packet } from '../../packages/hearsay/src/core/index.ts'
-import { corpus, partCorpus, rpcCorpus } from './corpus.ts'
-import { type Ack, SWIM_TAGS } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
-import { ipcRequests } from '../vectors/check-ipc-vectors.ts'
-import { dangerInPacket } from './dangers.ts'
+import { ALERTMANAGER_PARTS } from '../../packages/hearsay/src/features/alertmanager/protocol/codec/part-format.ts'
+import { RpcFrameReader } from '../../packages/hearsay/src/features/gossipsub/protocol/codec/rpc-frames.ts'
+import { decodeRpc } from '../../packages/hearsay/src/features/gossipsub/protocol/codec/rpc-reader.ts'
+import { sizeOfRpc } from '../../packages/hearsay/src/features/gossipsub/protocol/codec/rpc-size.ts'
+import { encodeRpc } from '../../packages/hearsay/src/features/gossipsub/protocol/codec/rpc-writer.ts'
+import { type Ack, SWIM_TAGS } from '../../packages/hearsay/src/membership/swim/messages.ts'
 import { heapInUse } from '../support/heap.ts'
+import { ipcRequests } from '../vectors/check-ipc-vectors.ts'
+import { corpus, partCorpus, rpcCorpus } from './corpus.ts'
+import { dangerInPacket } from './dangers.ts'
 import { withFixedChecksum, mutant, pick } from './mutate.ts'
 import { PAYLOAD_CODECS } from './payload-codecs.ts'
 

@@ -1,23 +1,20 @@
 import fc from 'fast-check'
 import { Addresses } from '../../packages/hearsay/src/codec/memberlist/addresses.ts'
 import { MsgpackWriter } from '../../packages/hearsay/src/codec/msgpack/writer.ts'
+import { CLOCK_PROTOCOL, CLOCK_TAGS } from '../../packages/hearsay/src/features/clock/protocol.ts'
 import {
   CONFIRM_PROTOCOL,
   CONFIRM_TAGS,
   digestOf,
-} from '../../packages/hearsay/src/plugins/cross-validation/protocol.ts'
-import { CLOCK_PROTOCOL, CLOCK_TAGS } from '../../packages/hearsay/src/plugins/clock/protocol.ts'
-import { RPC_PROTOCOL } from '../../packages/hearsay/src/plugins/rpc/protocol.ts'
+} from '../../packages/hearsay/src/features/cross-validation/protocol.ts'
+import { RPC_PROTOCOL } from '../../packages/hearsay/src/features/rpc/protocol.ts'
 import {
   INVALIDATION_PROTOCOL,
   INVALIDATION_TAGS,
-} from '../../packages/hearsay/src/protocols/dissemination/invalidation/index.ts'
-import { CATALOG_PROTOCOL, CATALOG_TAGS } from '../../packages/hearsay/src/protocols/state/catalog/protocol.ts'
-import { AUDIT_PROTOCOL, EVIDENCE_PROTOCOL } from '../../packages/hearsay/src/protocols/guard/evidence/protocol.ts'
-import { QUARANTINE_PROTOCOL } from '../../packages/hearsay/src/protocols/guard/reputation/protocol.ts'
-import { RING_PROTOCOL, RING_TAGS } from '../../packages/hearsay/src/protocols/sharding/protocol.ts'
-import { TUNNEL_PROTOCOL, TUNNEL_TAGS } from '../../packages/hearsay/src/transport/tunnel-protocol.ts'
-import * as protocols from '../../packages/hearsay/src/protocols/index.ts'
+} from '../../packages/hearsay/src/features/cache/protocol/messages.ts'
+import { AUDIT_PROTOCOL, EVIDENCE_PROTOCOL } from '../../packages/hearsay/src/features/evidence/protocol/protocol.ts'
+import { QUARANTINE_PROTOCOL } from '../../packages/hearsay/src/features/reputation/protocol/protocol.ts'
+import * as protocols from '../../packages/hearsay/src/unstable.ts'
 import {
   AGGREGATION_PROTOCOL,
   AGGREGATION_TAGS,
@@ -51,7 +48,10 @@ import {
   VALUES_TAGS,
   readEnvelope,
   writeEnvelope,
-} from '../../packages/hearsay/src/protocols/index.ts'
+} from '../../packages/hearsay/src/unstable.ts'
+import { RING_PROTOCOL, RING_TAGS } from '../../packages/hearsay/src/features/ring/protocol/protocol.ts'
+import { CATALOG_PROTOCOL, CATALOG_TAGS } from '../../packages/hearsay/src/features/catalog/protocol/protocol.ts'
+import { TUNNEL_PROTOCOL, TUNNEL_TAGS } from '../../packages/hearsay/src/transport/tunnel-protocol.ts'
 import { CYCLON_TAGS } from '../../packages/lab/src/protocols/cyclon/messages.ts'
 import { CYCLON_PROTOCOL } from '../../packages/lab/src/protocols/cyclon/protocol.ts'
 import { EAGER_PUSH_TAGS } from '../../packages/lab/src/protocols/eager-push/messages.ts'

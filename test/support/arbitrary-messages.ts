@@ -1,12 +1,8 @@
 import fc from 'fast-check'
 import { AddressBook, type Message, type PeerId } from '../../packages/hearsay/src/core/index.ts'
 import type { WireOptions } from '../../packages/hearsay/src/codec/index.ts'
-import { type QueryFilter, SERF_TAGS } from '../../packages/hearsay/src/protocols/membership/serf/messages.ts'
-import {
-  MEMBER_STATES,
-  type MemberRecord,
-  SWIM_TAGS,
-} from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
+import { type QueryFilter, SERF_TAGS } from '../../packages/hearsay/src/membership/serf/messages.ts'
+import { MEMBER_STATES, type MemberRecord, SWIM_TAGS } from '../../packages/hearsay/src/membership/swim/messages.ts'
 
 /** The address book of all generated messages: 40 peers, half of them IPv6. */
 export const ARBITRARY_BOOK: AddressBook = new AddressBook()

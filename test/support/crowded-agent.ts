@@ -1,13 +1,8 @@
 import { type Agent, type AgentOptions, createAgent } from '../../packages/agent/src/index.ts'
 import { encodeTags } from '../../packages/hearsay/src/codec/serf/tags.ts'
 import type { Plugin } from '../../packages/hearsay/src/node/plugin.ts'
-import {
-  type Alive,
-  type Dead,
-  type Suspect,
-  SWIM_TAGS,
-} from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
-import { SERF_VERSIONS } from '../../packages/hearsay/src/protocols/membership/swim/versions.ts'
+import { type Alive, type Dead, type Suspect, SWIM_TAGS } from '../../packages/hearsay/src/membership/swim/messages.ts'
+import { SERF_VERSIONS } from '../../packages/hearsay/src/membership/swim/versions.ts'
 
 /** Changes members that exist only as SWIM messages. Member 7 has the name `m7`. */
 export interface Crowd {

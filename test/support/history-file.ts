@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs'
-import { monotonicNow } from '../chaos/history.ts'
+import { monotonicNow } from '../e2e/chaos/history.ts'
 
 /** An observation with its client's number, and its time in milliseconds on a clock that all clients share. */
 export type Stamped<Observation> = Observation & { readonly client: number; readonly at: number }

@@ -1,9 +1,6 @@
-import {
-  type Crdt,
-  HybridClock,
-  CrdtReplica,
-  type CrdtState,
-} from '../../packages/hearsay/src/protocols/state/index.ts'
+import { HybridClock } from '../../packages/hearsay/src/replication/clocks/hybrid-clock.ts'
+import type { Crdt, CrdtState } from '../../packages/hearsay/src/features/crdt/protocol/types/crdt.ts'
+import { CrdtReplica } from '../../packages/hearsay/src/features/crdt/protocol/types/replica.ts'
 
 /** Creates one CRDT replica per character of `names`. Their clocks are constant unless `wallMs` is given. */
 export function createReplicas<S extends CrdtState<S>, Api>(

@@ -1,4 +1,5 @@
-import { MemoryStorage, type StorageWrite } from '../../packages/hearsay/src/protocols/state/index.ts'
+import type { StorageWrite } from '../../packages/hearsay/src/core/record-storage.ts'
+import { MemoryStorage } from '../../packages/hearsay/src/features/store/protocol/replica/storage.ts'
 
 /** A storage backend whose writes become durable only on `flush()`. */
 export class SlowStorage extends MemoryStorage {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { randomInt, Rng } from '../../packages/hearsay/src/base/rng.ts'
-import type { RecordStorage, StorageWrite } from '../../packages/hearsay/src/protocols/state/index.ts'
+import type { RecordStorage, StorageWrite } from '../../packages/hearsay/src/core/record-storage.ts'
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text))
 

@@ -2,10 +2,10 @@ import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { UndeliverableEvent } from '../../packages/hearsay/src/core/event.ts'
 import { PACKET, type Message, type Packet } from '../../packages/hearsay/src/core/message.ts'
 import { RecordingEnv, type SentMessage } from '../../packages/hearsay/src/core/recording-env.ts'
-import { type Ping, SWIM_TAGS } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
-import { type SwimOptions, swimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
-import { Swim } from '../../packages/hearsay/src/protocols/membership/swim/swim.ts'
-import { SERF_VERSIONS } from '../../packages/hearsay/src/protocols/membership/swim/versions.ts'
+import { type Ping, SWIM_TAGS } from '../../packages/hearsay/src/membership/swim/messages.ts'
+import { type SwimOptions, swimOptions } from '../../packages/hearsay/src/membership/swim/options.ts'
+import { Swim } from '../../packages/hearsay/src/membership/swim/swim.ts'
+import { SERF_VERSIONS } from '../../packages/hearsay/src/membership/swim/versions.ts'
 
 export const NOTHING: Uint8Array = new Uint8Array(0)
 

@@ -1,9 +1,6 @@
-import {
-  type Causality,
-  HybridClock,
-  type HybridTimestamp,
-  VersionVector,
-} from '../../packages/hearsay/src/protocols/state/index.ts'
+import { HybridClock } from '../../packages/hearsay/src/replication/clocks/hybrid-clock.ts'
+import type { HybridTimestamp } from '../../packages/hearsay/src/replication/clocks/timestamp.ts'
+import { type Causality, VersionVector } from '../../packages/hearsay/src/replication/clocks/version-vector.ts'
 import { count } from './count.ts'
 import { type Compare, type Counts, TRACES } from './crdt-traces.ts'
 import { compareHistory, compareSettled, compareSync } from './dvvset-cases.ts'

@@ -1,11 +1,8 @@
-import {
-  DecodeError,
-  ItemSet,
-  RangeResponder,
-  RangeInitiator,
-  ReconcileError,
-} from '../../packages/hearsay/src/protocols/state/index.ts'
-import { fingerprint } from '../../packages/hearsay/src/protocols/state/reconcile/ranges/fingerprint.ts'
+import { DecodeError } from '../../packages/hearsay/src/base/encoding/decode-error.ts'
+import { ItemSet } from '../../packages/hearsay/src/features/reconcile/items/item-set.ts'
+import { fingerprint } from '../../packages/hearsay/src/features/reconcile/ranges/fingerprint.ts'
+import { RangeInitiator, RangeResponder } from '../../packages/hearsay/src/features/reconcile/ranges/negentropy.ts'
+import { ReconcileError } from '../../packages/hearsay/src/features/reconcile/reconcile-error.ts'
 import { sha256 } from '../support/sha256.ts'
 import { readVectors } from './read-vectors.ts'
 import { fromHex, toHex } from './vector-files.ts'

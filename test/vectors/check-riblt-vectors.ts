@@ -1,11 +1,8 @@
-import { CodedSymbols } from '../../packages/hearsay/src/protocols/state/reconcile/rateless/coded-symbols.ts'
-import { DifferenceDecoder } from '../../packages/hearsay/src/protocols/state/reconcile/rateless/difference-decoder.ts'
-import { IndexSequence } from '../../packages/hearsay/src/protocols/state/reconcile/rateless/index-sequence.ts'
-import {
-  type HashedSymbol,
-  SymbolHasher,
-} from '../../packages/hearsay/src/protocols/state/reconcile/rateless/symbol.ts'
-import { wordsToBytes } from '../../packages/hearsay/src/protocols/state/reconcile/words.ts'
+import { CodedSymbols } from '../../packages/hearsay/src/features/reconcile/rateless/coded-symbols.ts'
+import { DifferenceDecoder } from '../../packages/hearsay/src/features/reconcile/rateless/difference-decoder.ts'
+import { IndexSequence } from '../../packages/hearsay/src/features/reconcile/rateless/index-sequence.ts'
+import { type HashedSymbol, SymbolHasher } from '../../packages/hearsay/src/features/reconcile/rateless/symbol.ts'
+import { wordsToBytes } from '../../packages/hearsay/src/features/reconcile/words.ts'
 import { sha256 } from '../support/sha256.ts'
 import { readVectors } from './read-vectors.ts'
 import { fromHex, toHex } from './vector-files.ts'

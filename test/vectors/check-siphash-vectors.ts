@@ -1,6 +1,6 @@
 import { SipHash } from '../../packages/hearsay/src/base/siphash.ts'
 import { WireError } from '../../packages/hearsay/src/codec/index.ts'
-import { ShortIds } from '../../packages/hearsay/src/protocols/dissemination/relay/batch/short-ids.ts'
+import { ShortIds } from '../../packages/hearsay/src/features/relay/protocol/batch/short-ids.ts'
 import {
   decodeCompactBlock,
   decodeIndexes,

@@ -1,23 +1,23 @@
 import type { Message } from '../../packages/hearsay/src/core/message.ts'
 import type { MembershipEvent, MemberView } from '../../packages/hearsay/src/core/ports.ts'
 import { encodeUtf8, decodeUtf8 } from '../../packages/hearsay/src/base/utf8.ts'
-import { Awareness } from '../../packages/hearsay/src/protocols/membership/swim/awareness.ts'
-import { BroadcastQueue } from '../../packages/hearsay/src/protocols/membership/swim/broadcast-queue.ts'
+import { Awareness } from '../../packages/hearsay/src/membership/swim/awareness.ts'
+import { BroadcastQueue } from '../../packages/hearsay/src/membership/swim/broadcast-queue.ts'
 import {
   dynamicSuspicionMs,
   pushPullIntervalMs,
   retransmitLimit,
   suspicionTimeoutMs,
-} from '../../packages/hearsay/src/protocols/membership/swim/formulas.ts'
+} from '../../packages/hearsay/src/membership/swim/formulas.ts'
 import {
   type Alive,
   type Dead,
   type MemberRecord,
   type Suspect,
   SWIM_TAGS,
-} from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
-import { MEMBER_STATES } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
-import { BARE_VERSIONS, findIncompatible } from '../../packages/hearsay/src/protocols/membership/swim/versions.ts'
+} from '../../packages/hearsay/src/membership/swim/messages.ts'
+import { MEMBER_STATES } from '../../packages/hearsay/src/membership/swim/messages.ts'
+import { BARE_VERSIONS, findIncompatible } from '../../packages/hearsay/src/membership/swim/versions.ts'
 import { SwimMachine } from '../support/swim-machine.ts'
 import { readVectors } from './read-vectors.ts'
 

@@ -1,16 +1,13 @@
-import {
-  type CausalContext,
-  type Crdt,
-  Flag,
-  GCounter,
-  HybridClock,
-  LwwRegister,
-  OrSet,
-  PnCounter,
-  CrdtReplica,
-  type CrdtState,
-} from '../../packages/hearsay/src/protocols/state/index.ts'
-import { DotStore } from '../../packages/hearsay/src/protocols/state/crdt/dot-store.ts'
+import type { CausalContext } from '../../packages/hearsay/src/replication/clocks/causal-context.ts'
+import { HybridClock } from '../../packages/hearsay/src/replication/clocks/hybrid-clock.ts'
+import type { Crdt, CrdtState } from '../../packages/hearsay/src/features/crdt/protocol/types/crdt.ts'
+import { DotStore } from '../../packages/hearsay/src/features/crdt/protocol/types/dot-store.ts'
+import { Flag } from '../../packages/hearsay/src/features/crdt/protocol/types/flag.ts'
+import { GCounter } from '../../packages/hearsay/src/features/crdt/protocol/types/g-counter.ts'
+import { LwwRegister } from '../../packages/hearsay/src/features/crdt/protocol/types/lww-register.ts'
+import { OrSet } from '../../packages/hearsay/src/features/crdt/protocol/types/or-set.ts'
+import { PnCounter } from '../../packages/hearsay/src/features/crdt/protocol/types/pn-counter.ts'
+import { CrdtReplica } from '../../packages/hearsay/src/features/crdt/protocol/types/replica.ts'
 
 /** Records a failure if our value differs from the recorded one. */
 export type Compare = (label: string, ours: unknown, theirs: unknown) => void

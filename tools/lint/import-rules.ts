@@ -1,5 +1,5 @@
 import type { Finding, Import, Project, Source } from './project.ts'
-import { FIRST_IMPURE_RANK, rankedPart, rankOf } from './ranks.ts'
+import { FIRST_IMPURE_RANK, featureOf, rankedPart, rankOf } from './ranks.ts'
 import type { Rule } from './rule.ts'
 
 /** Packages that only compute: no I/O, clock or randomness. */
@@ -14,6 +14,26 @@ export const ranksRule: Rule = {
   name: 'ranks',
   description: 'a file imports only from its own folder or a lower rank of its package',
   find: (project) => ranked(project).flatMap((source) => [...unranked(source), ...upward(source)]),
+}
+
+/** The files that list a package's exports. */
+const ENTRY_POINT = /^packages\/\w+\/src\/(?:[\w-]+|plugins\/index)\.ts$/
+
+/** Makes a feature's `index.ts` the whole of its interface to the rest of its package. */
+export const featuresRule: Rule = {
+  name: 'features',
+  description: 'a feature is imported only through its index.ts',
+  find: (project) =>
+    ranked(project)
+      .filter(({ path }) => !ENTRY_POINT.test(path))
+      .flatMap(({ path, imports }) =>
+        imports.flatMap(({ file = '', line }) => {
+          const feature = featureOf(file)
+          if (feature === undefined || feature === featureOf(path) || file === `${feature}/index.ts`) return []
+          const advice = `import it from ${feature}/index.ts, and export it there`
+          return { file: path, line, problem: `${file} is private to its feature`, advice }
+        }),
+      ),
 }
 
 /** Forbids import cycles, including those of type-only imports. */
@@ -59,7 +79,7 @@ export const studiesRule: Rule = {
   },
 }
 
-export const importRules: readonly Rule[] = [ranksRule, cyclesRule, packagesRule, studiesRule]
+export const importRules: readonly Rule[] = [ranksRule, featuresRule, cyclesRule, packagesRule, studiesRule]
 
 /** Tests are exempt from the import rules. */
 function ranked(project: Project): Source[] {
@@ -88,8 +108,9 @@ function upward(source: Source): Finding[] {
     const part = rankedPart(file)
     const importedRank = rankOf(file)
     const isSamePackage = file.split('/')[1] === source.path.split('/')[1]
-    if (part === own || rank === undefined || (isSamePackage && importedRank !== undefined && importedRank < rank))
-      continue
+    if (part === own || rank === undefined) continue
+    const isOtherFeature = importedRank === rank && file === `${featureOf(file)}/index.ts`
+    if (isSamePackage && (isOtherFeature || (importedRank ?? Infinity) < rank)) continue
     const problem = `${own} (rank ${rank}) imports ${part === undefined ? file : `${part} (rank ${importedRank})`}`
     findings.push({
       file: source.path,

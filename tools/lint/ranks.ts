@@ -1,30 +1,32 @@
 /**
- * The rank of each source folder, by its path below `packages/` without `src/`. A file may import from its own folder
+ * The rank of each source folder, by its path below `packages/` without `src/`. A `*` stands for each of several
+ * folders. A file may import from its own folder
  * or from a lower rank of its package. Protocols have equal ranks, so they interact only through core/ports.ts. See
  * docs/internals/architecture.md.
  */
 const RANKS: Readonly<Record<string, number>> = {
-  'hearsay/base': 0,
-  'hearsay/core': 1,
-  'hearsay/protocols/membership': 2,
-  'hearsay/protocols/detection': 2,
-  'hearsay/protocols/sampling': 2,
-  'hearsay/protocols/dissemination': 2,
-  'hearsay/protocols/state': 2,
-  'hearsay/protocols/guard': 2,
-  'hearsay/protocols/sharding': 2,
-  'hearsay/sim': 2,
-  'hearsay/codec': 3,
-  'hearsay/protocols/index.ts': 4,
+  'hearsay/base': -1,
+  'hearsay/core': 0,
+  'hearsay/membership': 1,
+  'hearsay/replication/clocks': 1,
+  'hearsay/sim': 1,
+  'hearsay/codec': 2,
+  'hearsay/replication/*/protocol': 3,
+  'hearsay/features/*/protocol': 3,
+  'hearsay/features/reconcile': 3,
   'hearsay/host': 4,
   'hearsay/transport': 5,
   'hearsay/node': 6,
-  'hearsay/plugins': 7,
-  'hearsay/platform': 8,
-  'hearsay/testing': 8,
-  'hearsay/adapters': 8,
-  'hearsay/index.ts': 9,
-  'hearsay/internal.ts': 9,
+  'hearsay/plugin-api': 7,
+  'hearsay/replication/*': 8,
+  'hearsay/features/*': 9,
+  'hearsay/plugins': 10,
+  'hearsay/platform': 11,
+  'hearsay/testing': 11,
+  'hearsay/adapters': 11,
+  'hearsay/index.ts': 12,
+  'hearsay/internal.ts': 12,
+  'hearsay/unstable.ts': 12,
 
   agent: 4,
   'agent/cli': 5,
@@ -50,15 +52,25 @@ const RANKS: Readonly<Record<string, number>> = {
 export const FIRST_IMPURE_RANK = 4
 
 /** The impure folders that must still run in a browser and in virtual time, so they use a `Host` instead of Node.js. */
-export const PORTABLE: RegExp = /^packages\/hearsay\/src\/(?:host|transport|node|plugins|testing)\//
+export const PORTABLE: RegExp =
+  /^packages\/hearsay\/src\/(?:host|transport|node|plugin-api|replication|features|plugins|testing)\//
 
-/** Returns the key in {@link RANKS} that covers a file, such as `hearsay/base`, or undefined if there is none. */
+/** Returns the ranked folder that contains a file, such as `hearsay/features/ring`, or undefined if there is none. */
 export function rankedPart(path: string): string | undefined {
   const parts = /^packages\/([^/]+)\/src\/(.+)/.exec(path)?.slice(1).join('/').split('/') ?? []
-  return [3, 2, 1].map((length) => parts.slice(0, length).join('/')).find((key) => Object.hasOwn(RANKS, key))
+  return [4, 3, 2, 1].map((length) => parts.slice(0, length).join('/')).find((part) => rankOfPart(part) !== undefined)
 }
 
 /** Returns the rank of a file, or undefined if it has none. */
 export function rankOf(path: string): number | undefined {
-  return RANKS[rankedPart(path) ?? '']
+  return rankOfPart(rankedPart(path) ?? '')
+}
+
+function rankOfPart(part: string): number | undefined {
+  return RANKS[part] ?? RANKS[part.replace(/^(hearsay\/(?:features|replication)|extras)\/[\w-]+(?=\/|$)/, '$1/*')]
+}
+
+/** Returns the folder of the feature that contains a file, or undefined if there is none. */
+export function featureOf(path: string): string | undefined {
+  return /^packages\/(?:hearsay\/src\/features|extras\/src)\/[^/]+(?=\/)/.exec(path)?.[0]
 }

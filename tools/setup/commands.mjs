@@ -1,8 +1,8 @@
-import { readdirSync } from 'node:fs'
+import { basename } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { log } from './log.mjs'
 import { ensurePackages } from './packages.mjs'
-import { at, ROOT } from './root.mjs'
+import { at, listFiles, ROOT } from './root.mjs'
 import { runTests } from './run-tests.mjs'
 
 process.chdir(ROOT)
@@ -29,14 +29,15 @@ export const commands = {
     await exec('.build/tools/verify.js', ['--nightly', ...args])
   },
   async bench([name, ...args]) {
-    const names = readdirSync(at('bench')).flatMap((file) => (file.endsWith('.ts') ? file.slice(0, -3) : []))
+    const files = listFiles('bench').filter((file) => file.endsWith('.bench.ts'))
+    const names = files.map((file) => basename(file, '.bench.ts'))
     if (!names.includes(name)) {
       process.stderr.write(`usage: npm run bench -- NAME, where NAME is one of: ${names.join(', ')}\n`)
       process.exitCode = 2
       return
     }
     await prepare('packages', 'scripts')
-    await exec(`.build/bench/${name}.js`, args)
+    await exec(`.build/${files[names.indexOf(name)].replace(/ts$/, 'js')}`, args)
   },
   async lint(args) {
     await prepare('packages', 'scripts')

@@ -1,22 +1,22 @@
 /** Cluster membership, failure detection, pub/sub, replicated state and service discovery for Node.js, without a broker. */
 export { OptionError } from './base/option-error.ts'
 export type { Overrides } from './base/overrides.ts'
-export { PLAIN_SWIM, PROFILES, type ProfileName, type SwimOptions } from './protocols/membership/swim/options.ts'
-export { SERF_DEFAULTS, type SerfOptions } from './protocols/membership/serf/options.ts'
-export type { AccrualDetectorStats } from './plugins/accrual/index.ts'
-export type { Coordinate } from './protocols/membership/coordinates/coordinate.ts'
+export { PLAIN_SWIM, PROFILES, type ProfileName, type SwimOptions } from './membership/swim/options.ts'
+export { SERF_DEFAULTS, type SerfOptions } from './membership/serf/options.ts'
+export type { AccrualDetectorStats } from './features/accrual/index.ts'
+export type { Coordinate } from './membership/coordinates/coordinate.ts'
 export type { RelayedMember } from './transport/router.ts'
 export type { TransportKind, TransportState, TransportStates } from './core/ports.ts'
-export type { Alertmanager } from './plugins/alertmanager/alertmanager.ts'
-export type { AlertNotification, Silence, StateData } from './plugins/alertmanager/alertmanager-api.ts'
-export type { MatcherOperator, SilenceMatcher } from './codec/index.ts'
+export type { Alertmanager } from './features/alertmanager/alertmanager.ts'
+export type { AlertNotification, Silence, StateData } from './features/alertmanager/alertmanager-api.ts'
+export type { MatcherOperator, SilenceMatcher } from './features/alertmanager/index.ts'
 export type { Dialect, JoinResult, Logger, Member, MemberStatus, ProtocolStatus } from './node/api.ts'
 export { type Storm, STORM_DEFAULTS, type StormOptions, type StormSource } from './transport/storm-api.ts'
 export type { LeaveOptions, LeaveResult, UnconfirmedState } from './node/leave.ts'
 export type { HearsayNode, NodeEvent, NodeEvents, NodeStats } from './plugins/plan-node.ts'
 export type { NodeOptions, Transport } from './platform/options.ts'
 export type { NodeWarning } from './base/errors.ts'
-export type { RemoveOptions, SendOptions, SendResult, UserEventDelivery } from './plugins/serf/serf-api.ts'
+export type { RemoveOptions, SendOptions, SendResult, UserEventDelivery } from './features/serf/serf-api.ts'
 export { coalesce } from './platform/coalesce.ts'
 export {
   COALESCE_DEFAULTS,
@@ -25,14 +25,14 @@ export {
   type MemberChange,
   type MembersEvent,
   type Schedule,
-} from './plugins/serf/coalescer.ts'
+} from './plugins/coalescer.ts'
 export { createNode } from './platform/create-node.ts'
 export { createKeyPair, issueCertificate } from './platform/identity.ts'
 export { authorizeKeyChange, createRevocation, verifyProof } from './platform/operator.ts'
-export type { EquivocationProof, Revocation } from './plugins/evidence/api.ts'
+export type { EquivocationProof, Revocation } from './features/evidence/api.ts'
 export type { CertificateRequest, KeyPair, StrictOptions } from './node/identity.ts'
 export { type EtcdOptions, etcdStore } from './platform/etcd/index.ts'
-export type { Diagnosis, SeedState } from './plugins/diagnostics/diagnosis.ts'
+export type { Diagnosis, SeedState } from './features/diagnostics/diagnosis.ts'
 export type {
   HistoryEntry,
   HistoryEntryData,
@@ -40,17 +40,17 @@ export type {
   MemberHistory,
   PhiCurve,
   ProbeFailure,
-} from './plugins/diagnostics/history-api.ts'
+} from './features/diagnostics/history-api.ts'
 export type { DurationStats, ExchangeStats } from './base/duration-histogram.ts'
 export { HearsayError, type HearsayErrorCode } from './base/errors.ts'
 export type { BoundedStreamOptions } from './node/bounded-stream.ts'
 export type { EventStream, EventStreamOptions } from './node/event-stream.ts'
-export type { Gauge, GaugeOptions } from './plugins/aggregate/gauge.ts'
-export type { AggregationSettings } from './plugins/aggregate/gauges.ts'
-export type { GroupBy } from './plugins/aggregate/group-by.ts'
-export type { QueryAnswer, QueryOptions, QuerySummary } from './plugins/serf/query-api.ts'
-export type { ReceivedQuery } from './plugins/serf/received-query.ts'
-export type { RunningQuery } from './plugins/serf/running-query.ts'
+export type { Gauge, GaugeOptions } from './features/aggregate/gauge.ts'
+export type { AggregationSettings } from './features/aggregate/gauges.ts'
+export type { GroupBy } from './features/aggregate/group-by.ts'
+export type { QueryAnswer, QueryOptions, QuerySummary } from './features/serf/query-api.ts'
+export type { ReceivedQuery } from './features/serf/received-query.ts'
+export type { RunningQuery } from './features/serf/running-query.ts'
 export type {
   KeyChange,
   KeyChangeOptions,
@@ -60,10 +60,10 @@ export type {
   RetiringKeys,
   RotateOptions,
   RotationStep,
-} from './plugins/keys/key-api.ts'
+} from './features/keys/key-api.ts'
 export type { KeyInput } from './transport/keyring.ts'
 export type { MessageTotals } from './transport/message-counts.ts'
-export type { NodeKeys } from './plugins/keys/node-keys.ts'
+export type { NodeKeys } from './features/keys/node-keys.ts'
 export type { Finding } from './transport/ports.ts'
 export {
   RemoteError,
@@ -71,7 +71,7 @@ export {
   type RequestHandler,
   type RequestOptions,
   type RpcStats,
-} from './plugins/rpc/index.ts'
+} from './features/rpc/index.ts'
 export type { JoinOptions } from './node/joiner.ts'
 export type {
   FetchOptions,
@@ -80,8 +80,8 @@ export type {
   PayloadProgress,
   PayloadStats,
   ShareOptions,
-} from './plugins/blobs/payload-api.ts'
-export type { SharedPayload } from './plugins/blobs/shared-payload.ts'
+} from './features/payloads/payload-api.ts'
+export type { SharedPayload } from './features/payloads/shared-payload.ts'
 export type {
   BrokenLink,
   HealingProgress,
@@ -90,9 +90,9 @@ export type {
   PartitionEvent,
   PartitionSettings,
   PartitionView,
-} from './plugins/partition/partition-api.ts'
-export type { Partition } from './plugins/partition/partition.ts'
-export type { PartitionPolicy } from './protocols/guard/index.ts'
+} from './features/partition/partition-api.ts'
+export type { Partition } from './features/partition/partition.ts'
+export type { PartitionPolicy } from './features/partition/protocol/options.ts'
 export type {
   MemberScore,
   QuarantineCause,
@@ -103,9 +103,9 @@ export type {
   ReputationOptions,
   ReputationReport,
   ReputationStats,
-} from './plugins/reputation/index.ts'
+} from './features/reputation/index.ts'
 export type { TlsFiles } from './platform/tls/credentials.ts'
-export type { Topic } from './plugins/pubsub/topic.ts'
+export type { Topic } from './features/topics/topic.ts'
 export type {
   BroadcastStats,
   OrderName,
@@ -120,10 +120,10 @@ export type {
   TopicOptions,
   ConfirmOptions,
   ValidationStats,
-} from './plugins/pubsub/topic-api.ts'
-export type { Verdict } from './plugins/shared/verdict.ts'
-export type { MessageArrival, MessageTrace, TraceOptions } from './plugins/pubsub/tracing.ts'
-export type { Codec, CodecName } from './plugins/shared/codec.ts'
+} from './features/topics/topic-api.ts'
+export type { Verdict } from './plugin-api/verdict.ts'
+export type { MessageArrival, MessageTrace, TraceOptions } from './features/topics/tracing.ts'
+export type { Codec, CodecName } from './plugin-api/codec.ts'
 export type {
   BackupOptions,
   BackupProgress,
@@ -134,9 +134,9 @@ export type {
   RestoreChange,
   RestoreOptions,
   RestoreResult,
-} from './plugins/store/backup-api.ts'
-export type { ReplicatedStore } from './plugins/store/replicated-store.ts'
-export type { StoreQuarantine } from './plugins/store/store-quarantine.ts'
+} from './features/store/backup-api.ts'
+export type { ReplicatedStore } from './features/store/replicated-store.ts'
+export type { StoreQuarantine } from './features/store/store-quarantine.ts'
 export type { ClosableStorage } from './host/host.ts'
 export type {
   ComparisonInfo,
@@ -152,57 +152,41 @@ export type {
   StoreInput,
   WatchOptions,
   WriteAckOptions,
-} from './plugins/store/store-api.ts'
-export type { StoreSession } from './plugins/store/store-session.ts'
+} from './features/store/store-api.ts'
+export type { StoreSession } from './features/store/store-session.ts'
 export type {
   CrdtOptions,
   ReplicatedValue,
   ReplicatedValueEvents,
   TakeOptions,
-} from './plugins/crdt/replicated-value.ts'
-export {
-  BoundedCounter,
-  type ReplicaContext,
-  type Crdt,
-  DdSketch,
-  Flag,
-  type FrequentItem,
-  GCounter,
-  type RightsHolder,
-  HyperLogLog,
-  LwwMap,
-  LwwRegister,
-  MvRegister,
-  OrMap,
-  OrSet,
-  type PlainValue,
-  PlainValueError,
-  PnCounter,
-  type EscrowRejection,
-  type CrdtState,
-  type CrdtStateClass,
-  Stock,
-  TopK,
-  type EscrowResult,
-} from './protocols/state/index.ts'
-export { type Causality, VersionVector } from './protocols/state/index.ts'
-export { RETENTION_DEFAULTS, type RetentionOptions } from './protocols/dissemination/index.ts'
-export type {
-  Aggregate,
-  ByteReader,
-  ByteWriter,
-  CausalContext,
-  CausalType,
-  Dot,
-  Estimate,
-  FetchStats,
-  HybridClock,
-  KeyDifference,
-  LastWrite,
-  RecordStorage,
-  HybridTimestamp,
-  StorageWrite,
-  StoreOptions,
-  WriteOptions,
-} from './protocols/state/index.ts'
-export * from './protocols/detection/index.ts'
+} from './features/crdt/replicated-value.ts'
+export { BoundedCounter } from './features/crdt/protocol/types/bounded-counter.ts'
+export type { Crdt, CrdtState, CrdtStateClass, ReplicaContext } from './features/crdt/protocol/types/crdt.ts'
+export { DdSketch } from './features/crdt/protocol/types/dd-sketch.ts'
+export { Flag } from './features/crdt/protocol/types/flag.ts'
+export { type FrequentItem, TopK } from './features/crdt/protocol/types/top-k.ts'
+export { GCounter } from './features/crdt/protocol/types/g-counter.ts'
+export type { EscrowRejection, EscrowResult, RightsHolder } from './features/crdt/protocol/types/escrow.ts'
+export { HyperLogLog } from './features/crdt/protocol/types/hyper-log-log.ts'
+export { LwwMap } from './features/crdt/protocol/types/lww-map.ts'
+export { LwwRegister } from './features/crdt/protocol/types/lww-register.ts'
+export { MvRegister } from './features/crdt/protocol/types/mv-register.ts'
+export { OrMap } from './features/crdt/protocol/types/or-map.ts'
+export { OrSet } from './features/crdt/protocol/types/or-set.ts'
+export { type PlainValue, PlainValueError } from './base/encoding/plain-value.ts'
+export { PnCounter } from './features/crdt/protocol/types/pn-counter.ts'
+export { Stock } from './features/crdt/protocol/types/stock.ts'
+export { type Causality, VersionVector } from './replication/clocks/version-vector.ts'
+export { RETENTION_DEFAULTS, type RetentionOptions } from './features/topics/protocol/options.ts'
+export type { Aggregate, Estimate } from './features/aggregate/protocol/aggregates.ts'
+export type { ByteReader } from './base/encoding/byte-reader.ts'
+export type { ByteWriter } from './base/encoding/byte-writer.ts'
+export type { CausalContext, Dot } from './replication/clocks/causal-context.ts'
+export type { CausalType } from './features/crdt/protocol/types/causal-type.ts'
+export type { FetchStats, KeyDifference, LastWrite } from './features/store/protocol/replica/comparison.ts'
+export type { HybridClock } from './replication/clocks/hybrid-clock.ts'
+export type { RecordStorage, StorageWrite } from './core/record-storage.ts'
+export type { HybridTimestamp } from './replication/clocks/timestamp.ts'
+export type { StoreOptions } from './features/store/protocol/replica/options.ts'
+export type { WriteOptions } from './features/store/protocol/replica/entry.ts'
+export * from './membership/detection/index.ts'

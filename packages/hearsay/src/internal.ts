@@ -10,27 +10,27 @@ export { type Struct, struct } from './codec/msgpack/struct.ts'
 export { MsgpackWriter } from './codec/msgpack/writer.ts'
 export { COORDINATE, type CoordinateBody } from './codec/serf/bodies.ts'
 export { coordinateBody } from './codec/serf/coordinates.ts'
-export { assertWithinStepLimit, compileExpression } from './plugins/serf/tag-expression.ts'
+export { assertWithinStepLimit, compileExpression } from './features/serf/tag-expression.ts'
 
 // The diagnostic queries that every node answers, for `hearsay doctor`, `why` and `diff-views`
-export { MAX_REPORTED, OPINION, REPORT, SURVEY, VIEW, viewRequest } from './plugins/diagnostics/responders.ts'
-export { GROUPS, differingGroups, isRunning } from './plugins/diagnostics/view-digest.ts'
+export { MAX_REPORTED, OPINION, REPORT, SURVEY, VIEW, viewRequest } from './features/diagnostics/responders.ts'
+export { GROUPS, differingGroups, isRunning } from './features/diagnostics/view-digest.ts'
 
 // The rings of a cluster, for `hearsay ring`
-export { type RingDescription, type RingParticipant, describeRings } from './plugins/ring/describe.ts'
-export { SHARD_COUNT, shardOf } from './protocols/sharding/placement.ts'
+export { type RingDescription, type RingParticipant, describeRings } from './features/ring/describe.ts'
+export { SHARD_COUNT, shardOf } from './features/ring/protocol/placement.ts'
 
 // The topics of a cluster, for the dashboard
-export { MAX_TOPIC_REPORTS, TOPICS_METHOD, type TopicReport } from './plugins/pubsub/topic-report.ts'
+export { MAX_TOPIC_REPORTS, TOPICS_METHOD, type TopicReport } from './features/topics/topic-report.ts'
 
 // Copies of the catalog and their validation, for the agent's Consul-compatible interfaces
-export { loadLocalNodes, onReturn, ownEntries, withReservedRoom } from './plugins/catalog/catalog.ts'
-export { decodeRecord, encodeRecord } from './plugins/catalog/entries.ts'
-export { MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './protocols/state/catalog/protocol.ts'
-export { withSerfHealth } from './plugins/catalog/listing.ts'
-export { toNode, toService } from './plugins/catalog/records.ts'
-export { selectInstances } from './plugins/catalog/select.ts'
-export { CatalogTable } from './plugins/catalog/table.ts'
+export { loadLocalNodes, onReturn, ownEntries, withReservedRoom } from './features/catalog/catalog.ts'
+export { decodeRecord, encodeRecord } from './features/catalog/entries.ts'
+export { MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './features/catalog/protocol/protocol.ts'
+export { withSerfHealth } from './features/catalog/listing.ts'
+export { toNode, toService } from './features/catalog/records.ts'
+export { selectInstances } from './features/catalog/select.ts'
+export { CatalogTable } from './features/catalog/table.ts'
 
 // Validation of configuration files, requests and scenarios without starting a node
 export { DEFAULT_LEAVE_TIMEOUT_MS } from './node/leave.ts'
@@ -39,16 +39,16 @@ export { DIALECTS } from './node/settings.ts'
 export { type IdentityContents, checkIdentity, inspectIdentity } from './platform/identity.ts'
 export { TRANSPORTS, checkOptions } from './platform/options.ts'
 export { planNode } from './plugins/plan-node.ts'
-export { DELIVERIES, ORDERS, OVERFLOW_POLICIES } from './plugins/pubsub/topic-api.ts'
-export { MAX_PAYLOAD_BYTES } from './protocols/dissemination/index.ts'
-export { validateStoreOptions } from './plugins/store/validate-options.ts'
+export { DELIVERIES, ORDERS, OVERFLOW_POLICIES } from './features/topics/topic-api.ts'
+export { MAX_PAYLOAD_BYTES } from './features/topics/protocol/messages.ts'
+export { validateStoreOptions } from './features/store/validate-options.ts'
 
 // Backup files, which the CLI reads and writes on its own machine
 export { NODE_FILES } from './platform/node-files.ts'
 export { fileChunks, readFileChunks, writeFileAtomically } from './host/file-chunks.ts'
-export { writeBackupFile } from './plugins/store/backup-file.ts'
-export { BackupDecoder } from './plugins/store/backup-format.ts'
-export { hasValue } from './protocols/state/store/record.ts'
+export { writeBackupFile } from './features/store/backup-file.ts'
+export { BackupDecoder } from './features/store/backup-format.ts'
+export { hasValue } from './features/store/protocol/replica/record.ts'
 
 // TLS files, for the agent's HTTPS port and its clients
 export { type Credentials, certificateFindings, readAuthorities, readCredentials } from './platform/tls/credentials.ts'
@@ -60,14 +60,14 @@ export { HandshakeGate } from './platform/tls/handshake-gate.ts'
 export { type Slot, SocketBudget } from './transport/socket-budget.ts'
 
 // Keyring files, which the agent keeps in its data directory
-export { hashKey, readKeyHistory, readKeyringFile, writeKeyringFile } from './plugins/keys/keyring-file.ts'
+export { hashKey, readKeyHistory, readKeyringFile, writeKeyringFile } from './features/keys/keyring-file.ts'
 export { parseKey } from './transport/keyring.ts'
 
 // Runtime utilities
 export { fileError } from './host/file-error.ts'
 export { BoundedStream } from './node/bounded-stream.ts'
-export { resolveCodec } from './plugins/shared/codec.ts'
-export { Waiters } from './plugins/shared/waiters.ts'
+export { resolveCodec } from './plugin-api/codec.ts'
+export { Waiters } from './plugin-api/waiters.ts'
 export { WarningRateLimiter } from './node/warning-rate-limiter.ts'
 export { NODE_CLOCK } from './platform/node-clock.ts'
 export { optionalDependencyError } from './platform/optional-dependency.ts'

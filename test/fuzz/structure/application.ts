@@ -2,7 +2,7 @@ import { errorMessage } from '../../../packages/hearsay/src/base/errors.ts'
 import { decodeUtf8, encodeUtf8 } from '../../../packages/hearsay/src/base/utf8.ts'
 import * as hearsay from '../../../packages/hearsay/src/index.ts'
 import type { Plugin, PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
-import { VIEW, viewRequest } from '../../../packages/hearsay/src/plugins/diagnostics/responders.ts'
+import { VIEW, viewRequest } from '../../../packages/hearsay/src/features/diagnostics/responders.ts'
 import {
   catalog,
   clock,

@@ -1,5 +1,5 @@
-import { FOLDER } from '../../consul/applications/hosts.ts'
-import type { ScenarioResult } from '../../consul/applications/scenario-process.ts'
+import { FOLDER } from '../../interop/consul/applications/hosts.ts'
+import type { ScenarioResult } from '../../interop/consul/applications/scenario-process.ts'
 import { networkNamespacePrefix } from '../../support/network-namespace.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import { runOnPrivateMachine } from '../../support/private-machine.ts'
@@ -19,7 +19,7 @@ export const check: Check = {
     if (missing !== undefined) return report.skip(missingPeer(missing))
     if (networkNamespacePrefix().length === 0) return report.skip('cannot create network namespaces (requires root)')
     report.progress('three hosts with etcd, an agent and the applications')
-    const script = builtScript('test/consul/applications/scenario-process.js')
+    const script = builtScript('test/interop/consul/applications/scenario-process.js')
     const command = ['unshare', '--ipc', process.execPath, script, size] // a killed PostgreSQL leaks shared memory
     const machine = { folders: [FOLDER, '/run', '/dev/shm'] }
     const { code, stdout, stderr } = await runOnPrivateMachine(machine, command, { timeoutMs: TIMEOUT_MS })

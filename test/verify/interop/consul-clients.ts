@@ -1,5 +1,5 @@
-import { Cluster } from '../../consul/clients/cluster.ts'
-import { runScenario } from '../../consul/clients/scenario.ts'
+import { Cluster } from '../../interop/consul/clients/cluster.ts'
+import { runScenario } from '../../interop/consul/clients/scenario.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check } from '../check.ts'
 

@@ -1,14 +1,14 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { DiffPair } from '../../consul/diff-pair.ts'
-import type { DiffRequest } from '../../consul/diff-request.ts'
-import { randomRequests } from '../../consul/random-requests.ts'
+import { DiffPair } from '../../interop/consul/diff-pair.ts'
+import type { DiffRequest } from '../../interop/consul/diff-request.ts'
+import { randomRequests } from '../../interop/consul/random-requests.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import { inProject } from '../../support/project.ts'
 import type { Check, Report } from '../check.ts'
 
 const SIZES = { small: { seeds: 1, writes: 40 }, full: { seeds: 8, writes: 150 } } as const
 
-/** `HEARSAY_ONLY=kv` runs one file of `test/consul/requests`, and `HEARSAY_ONLY=seed-3` one random sequence. */
+/** `HEARSAY_ONLY=kv` runs one file of `test/interop/consul/requests`, and `HEARSAY_ONLY=seed-3` one random sequence. */
 export const check: Check = {
   name: 'consul-diff',
   title: 'real Consul and hearsay give the same HTTP and DNS answers, except for the documented differences',
@@ -34,7 +34,7 @@ export const check: Check = {
 }
 
 function fixedRequests(): Promise<(readonly [name: string, requests: readonly DiffRequest[]])[]> {
-  const folder = new URL('../../consul/requests/', import.meta.url)
+  const folder = new URL('../../interop/consul/requests/', import.meta.url)
   const files = readdirSync(folder).filter((file) => /\.[jt]s$/.test(file))
   return Promise.all(
     files.map(async (file) => {

@@ -1,7 +1,7 @@
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { pack, Project } from '../../consumer/npm-project.ts'
+import { pack, Project } from '../../release/consumer/npm-project.ts'
 import { installNode } from '../../support/peers.ts'
 import { inProject } from '../../support/project.ts'
 import type { Check, Report } from '../check.ts'
@@ -56,7 +56,7 @@ async function checkLibrary(project: Project, tarball: string, major: number, re
   await project.expectOutput(new RegExp(`^v${major}\\.`), 'node', '--version')
   await project.install(tarball)
   if (major === NODE_MAJORS[0]) checkInstallation(join(project.folder, 'node_modules'), report)
-  cpSync(inProject('test/consumer/project'), project.folder, { recursive: true })
+  cpSync(inProject('test/release/consumer/project'), project.folder, { recursive: true })
 
   await project.expectOutput(/^ok$/m, 'node', 'import.mjs')
   await project.expectOutput(/^ok$/m, 'node', '--no-experimental-require-module', 'require.cjs')

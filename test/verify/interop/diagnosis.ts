@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { ThreeHosts } from '../../diagnosis/three-hosts.ts'
+import { ThreeHosts } from '../../e2e/diagnosis/three-hosts.ts'
 import { inProject } from '../../support/project.ts'
 import { TwoSwitches } from '../../support/two-switches.ts'
 import type { Check, Report } from '../check.ts'

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { runFileSizeLimit, runSmallDisk } from '../../durability/full-disk.ts'
-import { runKills } from '../../durability/kills.ts'
-import { runPowerLoss } from '../../durability/power-loss.ts'
+import { runFileSizeLimit, runSmallDisk } from '../../features/store/durability/full-disk.ts'
+import { runKills } from '../../features/store/durability/kills.ts'
+import { runPowerLoss } from '../../features/store/durability/power-loss.ts'
 import { builtScript } from '../../support/project.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
@@ -25,7 +25,7 @@ export const check: Check = {
   async run(size, report, signal) {
     const folder = await mkdtemp(join(existsSync(MEMORY) ? MEMORY : tmpdir(), 'hearsay-durability-'))
     try {
-      const storm = builtScript('test/durability/workload-process.js')
+      const storm = builtScript('test/features/store/durability/workload-process.js')
       await checkKills(size, report, { folder, script: storm, signal })
       await checkFullDisk(report, storm, folder)
       await checkPowerLoss(size, report, { folder, script: storm, signal })

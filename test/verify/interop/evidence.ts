@@ -1,6 +1,6 @@
 import { describeSummary } from '../../../bench/support/statistics.ts'
-import { measureClusters } from '../../../bench/cluster/measure-cluster.ts'
-import { runShortRestarts } from '../../in-process-cluster/short-restarts.ts'
+import { measureClusters } from '../../../bench/node/cluster/measure-cluster.ts'
+import { runShortRestarts } from '../../e2e/in-process-cluster/short-restarts.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 

@@ -1,5 +1,5 @@
-import { checkPartitionedDatacenter } from '../../federation/partitioned-datacenter.ts'
-import { checkTwoClusters } from '../../kubernetes/two-clusters.ts'
+import { checkPartitionedDatacenter } from '../../features/federation/partitioned-datacenter.ts'
+import { checkTwoClusters } from '../../interop/kubernetes/two-clusters.ts'
 import type { Check } from '../check.ts'
 
 /** Service discovery across datacenters, with real agents. */

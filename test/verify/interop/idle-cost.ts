@@ -1,4 +1,4 @@
-import { measureIdleCost, type IdlePlan } from '../../in-process-cluster/idle-cost.ts'
+import { measureIdleCost, type IdlePlan } from '../../e2e/in-process-cluster/idle-cost.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check } from '../check.ts'
 

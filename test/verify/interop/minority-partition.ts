@@ -2,7 +2,7 @@ import {
   type MinorityNodeResult,
   type MinorityPartitionPlan,
   runMinorityPartition,
-} from '../../minority-partition/minority-partition.ts'
+} from '../../features/partition/minority/minority-partition.ts'
 import { builtScript } from '../../support/project.ts'
 import { TwoSwitches } from '../../support/two-switches.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
@@ -29,7 +29,7 @@ export const check: Check = {
       const nodes = await runMinorityPartition(
         plan,
         network,
-        builtScript('test/minority-partition/writer-process.js'),
+        builtScript('test/features/partition/minority/writer-process.js'),
         progress,
         signal,
       )

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { MemberPlan } from '../../nat/member-process.ts'
-import { primaryIp, RoutedHosts, secondaryIp } from '../../nat/routed-hosts.ts'
+import type { MemberPlan } from '../../e2e/nat/member-process.ts'
+import { primaryIp, RoutedHosts, secondaryIp } from '../../e2e/nat/routed-hosts.ts'
 import { TestProcess } from '../../support/child-process.ts'
 import { builtScript } from '../../support/project.ts'
 import { waitUntil } from '../../support/wait-until.ts'
@@ -111,7 +111,7 @@ async function runMembers(
       folder,
       payloadBytes,
     }
-    const command = [process.execPath, builtScript('test/nat/member-process.js'), JSON.stringify(plan)]
+    const command = [process.execPath, builtScript('test/e2e/nat/member-process.js'), JSON.stringify(plan)]
     return new TestProcess('ip', network.argumentsFor(host, command))
   })
   const outputs = (): string[] => members.map(({ output }) => output)

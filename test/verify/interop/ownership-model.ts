@@ -6,7 +6,7 @@ import { inProject } from '../../support/project.ts'
 import { runProgram } from '../../support/run-program.ts'
 import type { Check } from '../check.ts'
 
-const MODEL = inProject('test/sharding/ownership.pml')
+const MODEL = inProject('test/features/ring/ownership.pml')
 const MAX_SECONDS = 60
 /** Parts of the two assertions, as spin prints them. */
 const OVERLAP = 'work[0]'

@@ -1,4 +1,4 @@
-import { runScenario } from '../../package/run-scenario.ts'
+import { runScenario } from '../../release/package/run-scenario.ts'
 import type { Check } from '../check.ts'
 
 const MAX_POWER_OFF_MS = 2000

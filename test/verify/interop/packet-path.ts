@@ -1,6 +1,6 @@
-import { measureFlood } from '../../../bench/flood/measure-flood.ts'
-import { measurePacketPath } from '../../../bench/packet-path/measure-packet-path.ts'
-import { compareCosts } from '../../../bench/packet-path/packet-costs.ts'
+import { measureFlood } from '../../../bench/topics/flood/measure-flood.ts'
+import { measurePacketPath } from '../../../bench/node/packet-path/measure-packet-path.ts'
+import { compareCosts } from '../../../bench/node/packet-path/packet-costs.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 

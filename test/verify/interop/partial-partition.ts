@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ForkedProcess } from '../../../bench/support/forked-process.ts'
-import { monotonicNow } from '../../chaos/history.ts'
-import { primaryIp, RoutedHosts } from '../../nat/routed-hosts.ts'
+import { monotonicNow } from '../../e2e/chaos/history.ts'
+import { primaryIp, RoutedHosts } from '../../e2e/nat/routed-hosts.ts'
 import {
   type Command,
   type Interval,
@@ -10,7 +10,7 @@ import {
   notWorkingSince,
   type Observations,
   overlapping,
-} from '../../partial-partition/observations.ts'
+} from '../../features/partition/partial/observations.ts'
 import { builtScript } from '../../support/project.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
@@ -45,7 +45,7 @@ export const check: Check = {
   async run(size, report, signal) {
     using network = createNetwork(report)
     if (network === undefined) return
-    const script = builtScript('test/partial-partition/member-process.js')
+    const script = builtScript('test/features/partition/partial/member-process.js')
     const members = NAMES.map((name, host) => {
       const wrapper = ['ip', ...network.argumentsFor(host, [])]
       return new ForkedProcess<Command, Observations>(script, [name, primaryIp(host), primaryIp(0)], undefined, wrapper)

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
-import { Deployment } from '../../socket-io/deployment.ts'
-import { type Observations, runScenario } from '../../socket-io/scenario.ts'
-import type { Backend } from '../../socket-io/server-process.ts'
+import { Deployment } from '../../interop/socket-io/deployment.ts'
+import { type Observations, runScenario } from '../../interop/socket-io/scenario.ts'
+import type { Backend } from '../../interop/socket-io/server-process.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check } from '../check.ts'
 

@@ -4,8 +4,8 @@ import { PeerServer } from '../../support/peer-server.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { ProgramResult } from '../../support/run-program.ts'
 import { waitUntil } from '../../support/wait-until.ts'
-import { SweepFolder } from '../../sweep/sweep-folder.ts'
-import { firstInJob, SweepWorker } from '../../sweep/sweep-worker.ts'
+import { SweepFolder } from '../../e2e/sweep/sweep-folder.ts'
+import { firstInJob, SweepWorker } from '../../e2e/sweep/sweep-worker.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
 /** The number of seeds for each of the four grid points. */

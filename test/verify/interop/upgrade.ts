@@ -3,9 +3,9 @@ import { type AddressInfo, createServer } from 'node:net'
 import { buildPreviousVersion, MISSING_PREVIOUS_VERSION } from '../../support/previous-version.ts'
 import { PROJECT } from '../../support/project.ts'
 import { waitUntil } from '../../support/wait-until.ts'
-import { absentKeys, Clients, FIRST_KEY } from '../../upgrade/clients.ts'
-import { type Host, MixedAgents } from '../../upgrade/mixed-agents.ts'
-import { checkMixedNodes } from '../../upgrade/mixed-nodes.ts'
+import { absentKeys, Clients, FIRST_KEY } from '../../e2e/upgrade/clients.ts'
+import { type Host, MixedAgents } from '../../e2e/upgrade/mixed-agents.ts'
+import { checkMixedNodes } from '../../e2e/upgrade/mixed-nodes.ts'
 import type { Check, Report } from '../check.ts'
 
 /** The full size stays in each mixed state for longer than the detection of a partition takes. */

@@ -1,7 +1,7 @@
-import { measurePubSub, PUBSUB_PLAN, type PubSubRow } from '../../../bench/pubsub/measure-pubsub.ts'
-import { CONTESTANTS, SERVERS } from '../../../bench/pubsub/contestant.ts'
-import { comparePubSub, describePubSub } from '../../../bench/pubsub/report.ts'
-import type { LoadStats } from '../../../bench/pubsub/trial.ts'
+import { measurePubSub, PUBSUB_PLAN, type PubSubRow } from '../../../bench/topics/pubsub/measure-pubsub.ts'
+import { CONTESTANTS, SERVERS } from '../../../bench/topics/pubsub/contestant.ts'
+import { comparePubSub, describePubSub } from '../../../bench/topics/pubsub/report.ts'
+import type { LoadStats } from '../../../bench/topics/pubsub/trial.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check, Report } from '../check.ts'
 

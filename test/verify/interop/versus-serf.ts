@@ -1,5 +1,5 @@
-import { compareClusters, describeComparison } from '../../../bench/cluster/report.ts'
-import { type BothClusters, CLUSTER_PLAN, measureClusters } from '../../../bench/cluster/measure-cluster.ts'
+import { compareClusters, describeComparison } from '../../../bench/node/cluster/report.ts'
+import { type BothClusters, CLUSTER_PLAN, measureClusters } from '../../../bench/node/cluster/measure-cluster.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import { inProject } from '../../support/project.ts'
 import { runProgram } from '../../support/run-program.ts'
@@ -35,7 +35,7 @@ export const check: Check = {
 
 /** Runs the benchmark in a separate process, which enters its own network namespace if it is allowed to. */
 async function runBenchmark(signal: AbortSignal): Promise<BothClusters> {
-  const script = inProject('.build/bench/cluster.js')
+  const script = inProject('.build/bench/node/cluster.bench.js')
   const end = await runProgram(process.execPath, [script, '--json'], { timeoutMs: BENCHMARK_TIMEOUT_MS, signal })
   if (end.code !== 0) throw new Error(`the benchmark exited with code ${end.code}: ${end.stderr.slice(-1000)}`)
   return JSON.parse(end.stdout) as BothClusters

@@ -1,4 +1,8 @@
-import { type BlockedLoopPlan, type BlockedLoopResult, runBlockedLoop } from '../../in-process-cluster/blocked-loop.ts'
+import {
+  type BlockedLoopPlan,
+  type BlockedLoopResult,
+  runBlockedLoop,
+} from '../../e2e/in-process-cluster/blocked-loop.ts'
 import { runInChild } from '../../support/run-in-child.ts'
 import type { Check, Report } from '../check.ts'
 
@@ -16,7 +20,7 @@ export const check: Check = {
     const progress = (text: string): void => report.progress(text)
     const result =
       size === 'full'
-        ? await runInChild<BlockedLoopResult>('test/in-process-cluster/blocked-loop-process.js', plan, {
+        ? await runInChild<BlockedLoopResult>('test/e2e/in-process-cluster/blocked-loop-process.js', plan, {
             progress,
             signal,
           })

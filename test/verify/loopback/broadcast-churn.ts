@@ -1,4 +1,4 @@
-import { type LossyChurnPlan, type LossyChurnResult, runLossyChurn } from '../../broadcasts/lossy-churn.ts'
+import { type LossyChurnPlan, type LossyChurnResult, runLossyChurn } from '../../features/topics/lossy-churn.ts'
 import { runInChild } from '../../support/run-in-child.ts'
 import type { Check, Report } from '../check.ts'
 
@@ -16,7 +16,7 @@ export const check: Check = {
     const progress = (text: string): void => report.progress(text)
     const result =
       size === 'full'
-        ? await runInChild<LossyChurnResult>('test/broadcasts/lossy-churn-process.js', plan, { progress, signal })
+        ? await runInChild<LossyChurnResult>('test/features/topics/lossy-churn-process.js', plan, { progress, signal })
         : await runLossyChurn(plan, progress, signal)
     reportResult(report, plan, result)
   },

@@ -1,4 +1,4 @@
-import { type PayloadPlan, type PayloadResult, runLargePayload } from '../../payloads/large-payload.ts'
+import { type PayloadPlan, type PayloadResult, runLargePayload } from '../../features/payloads/large-payload.ts'
 import { builtScript } from '../../support/project.ts'
 import type { Check, Report } from '../check.ts'
 
@@ -15,7 +15,12 @@ export const check: Check = {
   title: 'a 1 GiB payload reaches ten processes in bounded memory; one is killed halfway and resumes',
   async run(size, report, signal) {
     const progress = (text: string): void => report.progress(text)
-    const result = await runLargePayload(PLANS[size], builtScript('test/payloads/member-process.js'), progress, signal)
+    const result = await runLargePayload(
+      PLANS[size],
+      builtScript('test/features/payloads/member-process.js'),
+      progress,
+      signal,
+    )
     reportResult(report, PLANS[size], result)
   },
 }

@@ -1,7 +1,7 @@
 import { deriveSeed, Rng } from '../../../packages/hearsay/src/base/rng.ts'
-import { exponential } from '../../maelstrom/latencies.ts'
-import { ORIGINAL_TESTS, originalProgram, runOriginal } from '../../maelstrom/original.ts'
-import { runWorkload, type WorkloadOutcome, type WorkloadRun } from '../../maelstrom/run-workload.ts'
+import { exponential } from '../../interop/maelstrom/latencies.ts'
+import { ORIGINAL_TESTS, originalProgram, runOriginal } from '../../interop/maelstrom/original.ts'
+import { runWorkload, type WorkloadOutcome, type WorkloadRun } from '../../interop/maelstrom/run-workload.ts'
 import { replayedSeed } from '../../support/seed.ts'
 import type { Check, Report } from '../check.ts'
 

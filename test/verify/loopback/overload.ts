@@ -1,8 +1,8 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { MemberPlan, MemberStatus, Offer } from '../../overload/member-process.ts'
-import type { Throughput } from '../../overload/throughput-process.ts'
+import type { MemberPlan, MemberStatus, Offer } from '../../e2e/overload/member-process.ts'
+import type { Throughput } from '../../e2e/overload/throughput-process.ts'
 import { builtScript } from '../../support/project.ts'
 import { runInChild } from '../../support/run-in-child.ts'
 import { tracked } from '../../support/tracked-child.ts'
@@ -63,7 +63,7 @@ class Cluster {
   }
 
   add(plan: MemberPlan): Promise<MemberStatus> {
-    const script = builtScript('test/overload/member-process.js')
+    const script = builtScript('test/e2e/overload/member-process.js')
     this.children.push(tracked(fork(script, [JSON.stringify(plan)], { execArgv: [] })))
     return this.#statusOf(this.children.at(-1) as ChildProcess)
   }
@@ -169,7 +169,7 @@ async function checkEnd(cluster: Cluster, report: Report): Promise<void> {
 async function measureCost(report: Report, signal: AbortSignal): Promise<void> {
   const options = { progress: (text: string) => report.progress(text), signal }
   const plan = { rounds: 60, messages: 100_000 }
-  const rounds = await runInChild<Throughput>('test/overload/throughput-process.js', plan, options)
+  const rounds = await runInChild<Throughput>('test/e2e/overload/throughput-process.js', plan, options)
   const median = (values: number[]): number => values.sort((a, b) => a - b)[values.length >> 1] as number
   const cost = 1 - median(rounds.map(({ on, off }) => on / off))
   report.figure('topic messages per CPU-second', median(rounds.map(({ on }) => on)))

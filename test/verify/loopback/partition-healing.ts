@@ -1,4 +1,4 @@
-import { runSplitCluster, type SplitPlan, type SplitResult } from '../../in-process-cluster/split-cluster.ts'
+import { runSplitCluster, type SplitPlan, type SplitResult } from '../../e2e/in-process-cluster/split-cluster.ts'
 import { runInChild } from '../../support/run-in-child.ts'
 import type { Check, Report } from '../check.ts'
 
@@ -53,7 +53,7 @@ export const check: Check = {
     for (const { by, plan } of VARIANTS[size]) {
       const result =
         size === 'full'
-          ? await runInChild<SplitResult>('test/in-process-cluster/split-process.js', plan, { progress, signal })
+          ? await runInChild<SplitResult>('test/e2e/in-process-cluster/split-process.js', plan, { progress, signal })
           : await runSplitCluster(plan, progress)
       reportResult(report, by, plan, result)
     }

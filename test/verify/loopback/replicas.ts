@@ -1,4 +1,9 @@
-import { type Recovery, type ReplicasPlan, type ReplicasResult, runReplicas } from '../../replicas/replicas.ts'
+import {
+  type Recovery,
+  type ReplicasPlan,
+  type ReplicasResult,
+  runReplicas,
+} from '../../features/store/replicas/replicas.ts'
 import { builtScript } from '../../support/project.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
@@ -20,7 +25,7 @@ export const check: Check = {
     const plan = PLANS[size]
     const result = await runReplicas(
       plan,
-      builtScript('test/replicas/replica-process.js'),
+      builtScript('test/features/store/replicas/replica-process.js'),
       (text) => report.progress(text),
       signal,
     )

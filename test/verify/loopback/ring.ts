@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { monotonicNow } from '../../chaos/history.ts'
-import { SHARDING_CHECKERS } from '../../sharding/checkers.ts'
-import type { Entry, ShardingHistory } from '../../sharding/history.ts'
-import { LoopbackCluster, type Member } from '../../sharding/loopback-cluster.ts'
+import { monotonicNow } from '../../e2e/chaos/history.ts'
+import { SHARDING_CHECKERS } from '../../features/ring/checkers.ts'
+import type { Entry, ShardingHistory } from '../../features/ring/history.ts'
+import { LoopbackCluster, type Member } from '../../features/ring/loopback-cluster.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { entriesOf } from '../../support/history-file.ts'
 import { waitUntil } from '../../support/wait-until.ts'
@@ -29,7 +29,7 @@ const PLANS: Readonly<Record<CheckSize, Plan>> = {
 /** Adds a duration in milliseconds to a figure. */
 type Measure = (name: string, ms: number) => void
 
-/** A ring and a singleton keep their guarantees between real processes. See test/sharding/README.md. */
+/** A ring and a singleton keep their guarantees between real processes. See test/features/ring/README.md. */
 export const check: Check = {
   name: 'ring',
   title:

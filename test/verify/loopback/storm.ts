@@ -1,4 +1,4 @@
-import { runEventStorm, type StormPlan, type StormResult } from '../../in-process-cluster/event-storm.ts'
+import { runEventStorm, type StormPlan, type StormResult } from '../../e2e/in-process-cluster/event-storm.ts'
 import type { Check, Report } from '../check.ts'
 
 const PLANS: Readonly<Record<'small' | 'full', StormPlan>> = {

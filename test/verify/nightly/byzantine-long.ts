@@ -1,5 +1,5 @@
-import { byzantineCheck } from '../../byzantine/check.ts'
-import { LAST_SMALL_SEED } from '../../byzantine/run.ts'
+import { byzantineCheck } from '../../simulation/byzantine/check.ts'
+import { LAST_SMALL_SEED } from '../../simulation/byzantine/run.ts'
 import type { Check } from '../check.ts'
 
 /** The `byzantine` check with 100 clusters of 200 nodes. */

@@ -1,4 +1,4 @@
-import { CRASHES, crashCase } from '../../../bench/sim/cases.ts'
+import { CRASHES, crashCase } from '../../../bench/lab/sim/cases.ts'
 import type { Check, Report } from '../check.ts'
 
 const MAX_BYTES = 8 * 2 ** 30

@@ -1,5 +1,5 @@
-import { measureWheel } from '../../../bench/sim/measure-wheel.ts'
-import { simCase, simPlan } from '../../../bench/sim/cases.ts'
+import { measureWheel } from '../../../bench/lab/sim/measure-wheel.ts'
+import { simCase, simPlan } from '../../../bench/lab/sim/cases.ts'
 import type { Check, Report } from '../check.ts'
 
 const SIZES = [

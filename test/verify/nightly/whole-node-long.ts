@@ -1,4 +1,4 @@
-import { wholeNodeCheck } from '../../whole-node/check.ts'
+import { wholeNodeCheck } from '../../simulation/whole-node/check.ts'
 import type { Check } from '../check.ts'
 
 /** The `whole-node` check with 10,000 seeds. */

@@ -1,4 +1,4 @@
-import { runAggregationSeed } from '../../aggregation/run-aggregation-seed.ts'
+import { runAggregationSeed } from '../../features/aggregate/run-aggregation-seed.ts'
 import type { Check } from '../check.ts'
 import { seedCheck, reportTotals } from '../seed-check.ts'
 

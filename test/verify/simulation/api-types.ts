@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectRoot } from '../../../tools/lint/project.ts'
-import { compile, type CompilerError } from '../../types/compile.ts'
-import { PRELUDE, programOf, VALID_LINES, INVALID_LINES } from '../../types/invalid-programs.ts'
+import { compile, type CompilerError } from '../../compatibility/types/compile.ts'
+import { PRELUDE, programOf, VALID_LINES, INVALID_LINES } from '../../compatibility/types/invalid-programs.ts'
 import type { Check, Report } from '../check.ts'
 
 /** Tests the types of the public API. */

@@ -2,13 +2,16 @@ import { randomInt, Rng } from '../../../packages/hearsay/src/base/rng.ts'
 import { encodeUtf8 } from '../../../packages/hearsay/src/base/utf8.ts'
 import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { MembershipEvent } from '../../../packages/hearsay/src/core/ports.ts'
-import { encodeRecord } from '../../../packages/hearsay/src/plugins/catalog/entries.ts'
-import { toService } from '../../../packages/hearsay/src/plugins/catalog/records.ts'
+import { encodeRecord } from '../../../packages/hearsay/src/features/catalog/entries.ts'
+import { toService } from '../../../packages/hearsay/src/features/catalog/records.ts'
 import {
   CatalogGossip,
   type CatalogPeers,
-} from '../../../packages/hearsay/src/protocols/state/catalog/catalog-gossip.ts'
-import { CATALOG_PROTOCOL, type CatalogEvent } from '../../../packages/hearsay/src/protocols/state/catalog/protocol.ts'
+} from '../../../packages/hearsay/src/features/catalog/protocol/catalog-gossip.ts'
+import {
+  CATALOG_PROTOCOL,
+  type CatalogEvent,
+} from '../../../packages/hearsay/src/features/catalog/protocol/protocol.ts'
 import { preformedNodes } from '../../../packages/lab/src/layers/preformed-node.ts'
 import { LayerCluster } from '../../../packages/lab/src/layers/layer-cluster.ts'
 import { nodeIndex, nodeName } from '../../../packages/lab/src/layers/membership.ts'

@@ -1,5 +1,5 @@
-import type { ClientBehavior } from '../../store/clients.ts'
-import { runConsistencySeed } from '../../store/run-consistency-seed.ts'
+import type { ClientBehavior } from '../../features/store/clients.ts'
+import { runConsistencySeed } from '../../features/store/run-consistency-seed.ts'
 import type { Check, Report } from '../check.ts'
 import { seedCheck, sum, reportTotals } from '../seed-check.ts'
 

@@ -1,5 +1,5 @@
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
-import { collect, createDatacenters, type VirtualDatacenter } from '../../federation/virtual-datacenters.ts'
+import { collect, createDatacenters, type VirtualDatacenter } from '../../features/federation/virtual-datacenters.ts'
 import type { Check } from '../check.ts'
 
 const PLANS = {

@@ -3,19 +3,19 @@ import { Worker } from 'node:worker_threads'
 import { builtScript, inProject } from '../../support/project.ts'
 import { installNode } from '../../support/peers.ts'
 import { runProgram } from '../../support/run-program.ts'
-import { runScenario, runScenarios, SCENARIOS } from '../../determinism/scenarios.ts'
+import { runScenario, runScenarios, SCENARIOS } from '../../simulation/determinism/scenarios.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
 /**
  * The trace hash and counters of each scenario with seed 1, by name. A change means that the node or the simulator
  * behaves differently. If that is intended, run `HEARSAY_RECORD=1 npm run verify -- determinism` and say why in the commit.
  */
-const RECORDED_FILE = inProject('test/determinism/recorded-traces.json')
+const RECORDED_FILE = inProject('test/simulation/determinism/recorded-traces.json')
 const RUNS = { small: 2, full: 20 }
 /** Numbers of concurrent worker threads; each thread runs every scenario. */
 const WORKERS: Readonly<Record<CheckSize, readonly number[]>> = { small: [1], full: [1, 4] }
 const OTHER_NODES: Readonly<Record<CheckSize, readonly number[]>> = { small: [], full: [20, 22, 24] }
-const SCRIPT = 'test/determinism/scenarios-process.js'
+const SCRIPT = 'test/simulation/determinism/scenarios-process.js'
 const RUN_TIMEOUT_MS = 120_000
 
 /** The same seed gives the same run: repeatedly, in other threads and on other versions of Node. */

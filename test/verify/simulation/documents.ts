@@ -1,4 +1,4 @@
-import { DOCUMENTS_PLAN, type DocumentsRow, measureDocuments } from '../../../bench/documents/measure-documents.ts'
+import { DOCUMENTS_PLAN, type DocumentsRow, measureDocuments } from '../../../bench/crdt/measure-documents.ts'
 import type { Check, Report } from '../check.ts'
 
 const PLANS = { small: { keys: 2000, changes: 10, rounds: 1, isolated: false }, full: DOCUMENTS_PLAN }

@@ -1,4 +1,4 @@
-import { runEndpointSeed } from '../../endpoints/run-endpoint-seed.ts'
+import { runEndpointSeed } from '../../features/endpoint-state/run-endpoint-seed.ts'
 import type { Check } from '../check.ts'
 import { seedCheck, reportTotals } from '../seed-check.ts'
 

@@ -1,4 +1,4 @@
-import type { ChurnPlan, ChurnResult } from '../../member-churn/churn-process.ts'
+import type { ChurnPlan, ChurnResult } from '../../features/membership/churn/churn-process.ts'
 import { runInChild } from '../../support/run-in-child.ts'
 import type { Check, CheckSize } from '../check.ts'
 
@@ -23,7 +23,10 @@ export const check: Check = {
   async run(size, report, signal) {
     const plan = PLANS[size]
     const progress = (text: string): void => report.progress(text)
-    const result = await runInChild<ChurnResult>('test/member-churn/churn-process.js', plan, { progress, signal })
+    const result = await runInChild<ChurnResult>('test/features/membership/churn/churn-process.js', plan, {
+      progress,
+      signal,
+    })
     const { realNodes, seen, messages, warmHeap, finalHeap, leakyHeap } = result
     const allowed = NOISE_BYTES[size] + MAX_BYTES_PER_NAME * (plan.names - plan.warmUpNames)
     report.note(

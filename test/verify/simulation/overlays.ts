@@ -1,4 +1,4 @@
-import { runOverlaySeed } from '../../overlays/run-overlay-seed.ts'
+import { runOverlaySeed } from '../../simulation/overlays/run-overlay-seed.ts'
 import type { Check } from '../check.ts'
 import { seedCheck, sum, reportTotals } from '../seed-check.ts'
 

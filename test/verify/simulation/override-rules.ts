@@ -3,7 +3,7 @@ import {
   checkOrdersWithoutDeaths,
   checkOrdersWithDeaths,
   type RuleOutcome,
-} from '../../rules/check-orders.ts'
+} from '../../features/membership/rules/check-orders.ts'
 import type { Check, Report } from '../check.ts'
 
 /** The maximum number of messages in one ordering. */

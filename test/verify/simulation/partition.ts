@@ -1,4 +1,4 @@
-import { runPartitionSeed } from '../../partition/run-partition-seed.ts'
+import { runPartitionSeed } from '../../features/partition/run-partition-seed.ts'
 import type { Check } from '../check.ts'
 import { seedCheck, reportTotals } from '../seed-check.ts'
 

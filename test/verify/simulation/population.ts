@@ -1,13 +1,13 @@
-import { measureEngine, measureReference } from '../../../bench/population/measure-population.ts'
-import { binomialAgreement, hugeBinomialAgreement } from '../../agreement/compare-binomials.ts'
+import { measureEngine, measureReference } from '../../../bench/lab/population/measure-population.ts'
+import { binomialAgreement, hugeBinomialAgreement } from '../../simulation/agreement/compare-binomials.ts'
 import {
   allInformed,
   compareEngines,
   type Comparison,
   severalBlocks,
   stopRules,
-} from '../../agreement/compare-engines.ts'
-import { odeAgreement } from '../../agreement/compare-ode.ts'
+} from '../../simulation/agreement/compare-engines.ts'
+import { odeAgreement } from '../../simulation/agreement/compare-ode.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
 const SEED = 20_260_101

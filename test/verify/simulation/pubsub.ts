@@ -1,4 +1,4 @@
-import { type PubSubOutcome, runPubSubSeed } from '../../overlays/run-pubsub-seed.ts'
+import { type PubSubOutcome, runPubSubSeed } from '../../simulation/overlays/run-pubsub-seed.ts'
 import type { Check, Report } from '../check.ts'
 import { seedCheck, sum, reportTotals } from '../seed-check.ts'
 

@@ -1,4 +1,4 @@
-import { runRelaySeed } from '../../relay/run-relay-seed.ts'
+import { runRelaySeed } from '../../features/relay/run-relay-seed.ts'
 import type { Check } from '../check.ts'
 import { seedCheck, sum, reportTotals } from '../seed-check.ts'
 

@@ -1,4 +1,4 @@
-import { type RolloutOutcome, runPartitionedRollout, runRollout } from '../../partition/rolling-cluster.ts'
+import { type RolloutOutcome, runPartitionedRollout, runRollout } from '../../features/partition/rolling-cluster.ts'
 import type { Check } from '../check.ts'
 import { reportTotals, seedCheck } from '../seed-check.ts'
 

@@ -1,5 +1,5 @@
-import { type RumorOutcome, runRumorSeed } from '../../rumors/run-rumor-seed.ts'
-import { VARIANTS } from '../../rumors/variants.ts'
+import { type RumorOutcome, runRumorSeed } from '../../features/rumor/run-rumor-seed.ts'
+import { VARIANTS } from '../../features/rumor/variants.ts'
 import type { Check, Report } from '../check.ts'
 import { seedCheck, sum, reportTotals } from '../seed-check.ts'
 

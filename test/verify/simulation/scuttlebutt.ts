@@ -1,4 +1,4 @@
-import { runScuttlebuttSeed } from '../../scuttlebutt/run-scuttlebutt-seed.ts'
+import { runScuttlebuttSeed } from '../../simulation/scuttlebutt/run-scuttlebutt-seed.ts'
 import type { Check } from '../check.ts'
 import { seedCheck, reportTotals } from '../seed-check.ts'
 

@@ -1,7 +1,7 @@
-import { planOf } from '../../whole-node/plan.ts'
-import { NO_REFUTATION } from '../../whole-node/planted-bugs.ts'
-import { runPlan } from '../../whole-node/run.ts'
-import { shrink } from '../../whole-node/shrink.ts'
+import { planOf } from '../../simulation/whole-node/plan.ts'
+import { NO_REFUTATION } from '../../simulation/whole-node/planted-bugs.ts'
+import { runPlan } from '../../simulation/whole-node/run.ts'
+import { shrink } from '../../simulation/whole-node/shrink.ts'
 import type { Check } from '../check.ts'
 
 const SIZES = { small: { failing: 1, maxNodes: 5 }, full: { failing: 8, maxNodes: 20 } }

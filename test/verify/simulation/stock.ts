@@ -1,8 +1,9 @@
-import { BoundedCounter, Stock } from '../../../packages/hearsay/src/protocols/state/index.ts'
+import { BoundedCounter } from '../../../packages/hearsay/src/features/crdt/protocol/types/bounded-counter.ts'
+import { Stock } from '../../../packages/hearsay/src/features/crdt/protocol/types/stock.ts'
 import { replayedSeed } from '../../support/seed.ts'
-import { HoardingCounter, UnsafeCounter } from '../../values/unsafe-counter.ts'
-import { runDeploySeed } from '../../values/run-deploy-seed.ts'
-import { runSaleSeed, type SaleOutcome, type SaleType } from '../../values/run-sale-seed.ts'
+import { runDeploySeed } from '../../features/crdt/run-deploy-seed.ts'
+import { runSaleSeed, type SaleOutcome, type SaleType } from '../../features/crdt/run-sale-seed.ts'
+import { HoardingCounter, UnsafeCounter } from '../../features/crdt/unsafe-counter.ts'
 import type { Check, Report } from '../check.ts'
 import { seedCheck, sum, reportTotals } from '../seed-check.ts'
 

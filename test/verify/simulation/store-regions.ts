@@ -1,5 +1,5 @@
 import { Rng } from '../../../packages/hearsay/src/base/rng.ts'
-import { RegionCluster } from '../../store/region-cluster.ts'
+import { RegionCluster } from '../../features/store/region-cluster.ts'
 import type { Check, Report } from '../check.ts'
 
 const PLANS = {

@@ -1,4 +1,4 @@
-import { runStoreSeed } from '../../store/run-store-seed.ts'
+import { runStoreSeed } from '../../features/store/run-store-seed.ts'
 import type { Check } from '../check.ts'
 import { seedCheck, reportTotals } from '../seed-check.ts'
 

@@ -1,4 +1,4 @@
-import { runValuesSeed } from '../../values/run-values-seed.ts'
+import { runValuesSeed } from '../../features/crdt/run-values-seed.ts'
 import type { Check } from '../check.ts'
 import { seedCheck, reportTotals } from '../seed-check.ts'
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { runCli } from '../../../../test/support/run-cli.ts'
-import { ORDERS, OVERFLOW_POLICIES } from '../../../hearsay/src/plugins/pubsub/topic-api.ts'
-import { PROFILES } from '../../../hearsay/src/protocols/membership/swim/options.ts'
+import { ORDERS, OVERFLOW_POLICIES } from '../../../hearsay/src/features/topics/topic-api.ts'
+import { PROFILES } from '../../../hearsay/src/membership/swim/options.ts'
 import { VERSION } from '../version.ts'
 
 const GROUPS = {

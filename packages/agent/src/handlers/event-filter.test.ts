@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { Member } from '../../../hearsay/src/node/api.ts'
-import type { UserEventDelivery } from '../../../hearsay/src/plugins/serf/serf-api.ts'
-import type { ReceivedQuery } from '../../../hearsay/src/plugins/serf/received-query.ts'
+import type { UserEventDelivery } from '../../../hearsay/src/features/serf/serf-api.ts'
+import type { ReceivedQuery } from '../../../hearsay/src/features/serf/received-query.ts'
 import { eventFilter } from './event-filter.ts'
 import type { HandlerEvent } from './handler-event.ts'
 

@@ -1,8 +1,4 @@
 /** Encoders and decoders for the wire formats, including memberlist's and Serf's. */
-export { readNotification } from './alertmanager/notification.ts'
-export { ALERTMANAGER_PARTS, encodePartData, PART_KEYS } from './alertmanager/part-format.ts'
-export { type MatcherOperator, readSilence, type SilenceMatcher, type SilenceRecord } from './alertmanager/silence.ts'
-export { decodeTransportFrame, encodeTransportFrame, FRAME_HEADER_BYTES } from './alertmanager/transport-frame.ts'
 export { crc32, setCrc32 } from './frame/crc32.ts'
 export { padPkcs7, unpadPkcs7 } from './frame/pkcs7.ts'
 export { Addresses } from './memberlist/addresses.ts'

@@ -1,6 +1,6 @@
 import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
-import { type Ack, type Ping, SWIM_TAGS, type SwimMessage } from '../protocols/membership/swim/messages.ts'
+import { type Ack, type Ping, SWIM_TAGS, type SwimMessage } from '../membership/swim/messages.ts'
 import { ByteCounter } from './msgpack/byte-counter.ts'
 
 type SizeOf = (message: Message) => number

@@ -14,7 +14,7 @@ import {
   HYPARVIEW_TAGS,
   PLUMTREE_PROTOCOL,
   PLUMTREE_TAGS,
-} from '../protocols/index.ts'
+} from '../unstable.ts'
 
 const SHUFFLE_REPLY = [HYPARVIEW_PROTOCOL.id, HYPARVIEW_TAGS.shuffleReply]
 const IHAVE = [PLUMTREE_PROTOCOL.id, PLUMTREE_TAGS.ihave]

@@ -1,5 +1,5 @@
 import type { TimerId } from '../core/env.ts'
-import type { RecordStorage } from '../protocols/state/index.ts'
+import type { RecordStorage } from '../core/record-storage.ts'
 import type { FileSystem } from './file-system.ts'
 import type { Network } from './network.ts'
 import type { SeedSource } from './seed-source.ts'

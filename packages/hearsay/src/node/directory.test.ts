@@ -5,7 +5,7 @@ import { MemberDirectory } from './directory.ts'
 import { NO_LOCATION } from './location.ts'
 import { writeTrailer } from './metadata.ts'
 import { catalog } from '../plugins/index.ts'
-import { SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
+import { SWIM_TAGS } from '../membership/swim/messages.ts'
 import { virtualNetwork } from '../testing/index.ts'
 import type { PluginContext } from './plugin.ts'
 

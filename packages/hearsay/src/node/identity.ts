@@ -3,7 +3,7 @@ import { badOption, checkString, HearsayError } from '../base/errors.ts'
 import { toHex } from '../base/hex.ts'
 import { decodeUtf8, encodeUtf8, utf8Length } from '../base/utf8.ts'
 import { type HostCrypto, SIGNATURE_BYTES, SIGNING_KEY_BYTES } from '../host/host.ts'
-import { MAX_NAME_BYTES } from '../protocols/membership/swim/limits.ts'
+import { MAX_NAME_BYTES } from '../membership/swim/limits.ts'
 import { checkOptionTypes } from './option-types.ts'
 
 /** An Ed25519 key pair of a member or an operator, as text. */

@@ -8,7 +8,7 @@ import {
   type StreamPing,
   SWIM_TAGS,
   type SwimMessage,
-} from '../protocols/membership/swim/messages.ts'
+} from '../membership/swim/messages.ts'
 
 const PURPOSE = 'ack'
 const NO_PAYLOAD = new Uint8Array(0)

@@ -4,7 +4,7 @@ import { virtualNetwork } from '../testing/index.ts'
 import { createNode } from '../platform/create-node.ts'
 import { checkOptions } from '../platform/options.ts'
 import { DEFAULT_PLUGIN_OPTION_TYPES } from '../plugins/default-plugins.ts'
-import { RETENTION_DEFAULTS } from '../protocols/dissemination/topics/options.ts'
+import { RETENTION_DEFAULTS } from '../features/topics/protocol/options.ts'
 import { BASE_OPTION_TYPES } from './settings.ts'
 
 /** Passes a value that only untyped code could pass. */

@@ -11,7 +11,7 @@ import { isEnvelope } from '../core/protocol.ts'
 import type { Signer, Statement, Verification } from '../core/signatures.ts'
 import type { Steps } from '../core/steps.ts'
 import type { NodeHost } from '../host/host.ts'
-import { type LeaveIntent, SERF_TAGS, type SerfMessage, type SerfState } from '../protocols/membership/serf/messages.ts'
+import { type LeaveIntent, SERF_TAGS, type SerfMessage, type SerfState } from '../membership/serf/messages.ts'
 import {
   type Alive,
   type Dead,
@@ -22,9 +22,9 @@ import {
   SWIM_TAGS,
   type SwimMessage,
   type UserData,
-} from '../protocols/membership/swim/messages.ts'
-import type { Swim } from '../protocols/membership/swim/swim.ts'
-import { SERF_VERSIONS } from '../protocols/membership/swim/versions.ts'
+} from '../membership/swim/messages.ts'
+import type { Swim } from '../membership/swim/swim.ts'
+import { SERF_VERSIONS } from '../membership/swim/versions.ts'
 import { attachSignature, detachSignature, type Sender, signedSize } from '../transport/packet-signer.ts'
 import type { NodeTransport } from '../transport/transport.ts'
 import type { MemberDirectory } from './directory.ts'

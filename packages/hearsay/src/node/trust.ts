@@ -8,7 +8,7 @@ import { decodeUtf8, encodeUtf8 } from '../base/utf8.ts'
 import { VarintReader, varintLength, writeVarint } from '../base/varint.ts'
 import type { Signatures, SignedStatement, Signer, Statement, Verification } from '../core/signatures.ts'
 import { type HostCrypto, SIGNATURE_BYTES, SIGNING_KEY_BYTES, type SigningKey, type Verifier } from '../host/host.ts'
-import { MAX_NAME_BYTES } from '../protocols/membership/swim/limits.ts'
+import { MAX_NAME_BYTES } from '../membership/swim/limits.ts'
 import {
   CERTIFICATE_PURPOSE,
   certifiedContent,

@@ -5,7 +5,7 @@ import {
   type CoalescePeriods,
   Coalescer,
   type Schedule,
-} from '../plugins/serf/coalescer.ts'
+} from '../plugins/coalescer.ts'
 
 /**
  * Batches a node's events, as the Serf agent does, for a handler that is expensive to call.

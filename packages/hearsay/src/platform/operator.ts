@@ -1,12 +1,15 @@
 import { badOption } from '../base/errors.ts'
+import {
+  checkProof,
+  describeProof,
+  type EquivocationProof,
+  parseText,
+  signRevocation,
+} from '../features/evidence/index.ts'
+import { type KeyChange, signKeyChange } from '../features/keys/index.ts'
 import { newKeyPair, type StrictOptions, strictSettings } from '../node/identity.ts'
 import { checkOptionTypes } from '../node/option-types.ts'
 import { Trust } from '../node/trust.ts'
-import type { EquivocationProof } from '../plugins/evidence/api.ts'
-import { describeProof, parseText, signRevocation } from '../plugins/evidence/formats.ts'
-import { signKeyChange } from '../plugins/keys/authorization.ts'
-import type { KeyChange } from '../plugins/keys/key-api.ts'
-import { checkProof } from '../protocols/guard/evidence/proof.ts'
 import { NodeCrypto } from './node-crypto.ts'
 
 /**

@@ -15,7 +15,7 @@ export {
   type CacheStore,
   type CacheGapReason,
   type WrapOptions,
-} from './cache/index.ts'
+} from '../features/cache/index.ts'
 export {
   catalog,
   type Catalog,
@@ -38,7 +38,7 @@ export {
   type ServiceInstance,
   type ServiceRegistration,
   type WatchOptions,
-} from './catalog/index.ts'
+} from '../features/catalog/index.ts'
 export {
   clock,
   type ClockApi,
@@ -47,8 +47,8 @@ export {
   type ClockWaitOptions,
   type ClusterClock,
   type ClusterTime,
-} from './clock/index.ts'
-export { crossValidation } from './cross-validation/index.ts'
+} from '../features/clock/index.ts'
+export { crossValidation } from '../features/cross-validation/index.ts'
 export {
   endpointState,
   type EndpointChange,
@@ -59,7 +59,7 @@ export {
   type EndpointStateStats,
   type MemberState,
   type VersionedValue,
-} from './endpoint-state/index.ts'
+} from '../features/endpoint-state/index.ts'
 export {
   federation,
   type Datacenter,
@@ -76,7 +76,7 @@ export {
   type FederationStats,
   type ServiceReplica,
   type WanNode,
-} from './federation/index.ts'
+} from '../features/federation/index.ts'
 export {
   gossipsub,
   type Gossipsub,
@@ -89,7 +89,7 @@ export {
   type GossipsubSubscribeOptions,
   type GossipsubSubscription,
   type GossipsubVerdict,
-} from './gossipsub/index.ts'
+} from '../features/gossipsub/index.ts'
 export {
   mailbox,
   type ExpiredMessage,
@@ -101,8 +101,8 @@ export {
   type MailboxSendResult,
   type MailboxStatus,
   type MailboxWriteOptions,
-} from './mailbox/index.ts'
-export type { SendOptions } from './shared/sending.ts'
+} from '../features/mailbox/index.ts'
+export type { SendOptions } from '../plugin-api/sending.ts'
 export {
   relay,
   type Relay,
@@ -112,7 +112,7 @@ export {
   type RelayItem,
   type RelayPluginOptions,
   type RelayStats,
-} from './relay/index.ts'
+} from '../features/relay/index.ts'
 export {
   ring,
   type BalanceOptions,
@@ -126,7 +126,7 @@ export {
   type RingRequestOptions,
   type RingState,
   type RingStats,
-} from './ring/index.ts'
+} from '../features/ring/index.ts'
 export {
   singleton,
   type Singleton,
@@ -135,7 +135,7 @@ export {
   type SingletonOptions,
   type SingletonTask,
   type StrictSingletonOptions,
-} from './singleton/index.ts'
+} from '../features/singleton/index.ts'
 export type {
   StrongCallOptions,
   StrongChange,
@@ -149,8 +149,8 @@ export type {
   StrongStatus,
   StrongStore,
   StrongTransaction,
-} from './strong-store/api.ts'
-export { embeddedStore, type EmbeddedStoreApi, type EmbeddedStoreOptions } from './strong-store/embedded.ts'
+} from '../features/strong-store/api.ts'
+export { embeddedStore, type EmbeddedStoreApi, type EmbeddedStoreOptions } from '../features/strong-store/embedded.ts'
 export {
   rumor,
   type ReceivedRumor,
@@ -159,19 +159,19 @@ export {
   type RumorPluginOptions,
   type Rumors,
   type RumorStats,
-} from './rumor/index.ts'
+} from '../features/rumor/index.ts'
 
 // Default plugins, for `context.use()`
-export { aggregate, type AggregateApi } from './aggregate/index.ts'
-export { blobs, type BlobsApi } from './blobs/index.ts'
-export { crdt, type CrdtApi } from './crdt/index.ts'
-export { evidence, type EvidenceApi } from './evidence/index.ts'
-export { partition, type PartitionApi } from './partition/index.ts'
-export { pubsub, type PubSubApi } from './pubsub/index.ts'
-export { reputation, type ReputationApi } from './reputation/index.ts'
-export { RemoteError, rpc, type RpcApi } from './rpc/index.ts'
-export { serf, type SerfApi } from './serf/index.ts'
-export { store, type StoreApi } from './store/index.ts'
+export { aggregate, type AggregateApi } from '../features/aggregate/index.ts'
+export { blobs, type BlobsApi } from '../features/payloads/index.ts'
+export { crdt, type CrdtApi } from '../features/crdt/index.ts'
+export { evidence, type EvidenceApi } from '../features/evidence/index.ts'
+export { partition, type PartitionApi } from '../features/partition/index.ts'
+export { pubsub, type PubSubApi } from '../features/topics/index.ts'
+export { reputation, type ReputationApi } from '../features/reputation/index.ts'
+export { RemoteError, rpc, type RpcApi } from '../features/rpc/index.ts'
+export { serf, type SerfApi } from '../features/serf/index.ts'
+export { store, type StoreApi } from '../features/store/index.ts'
 
 // Writing a plugin
 export { HearsayError, type NodeWarning } from '../base/errors.ts'

@@ -3,7 +3,7 @@ import { type LayerScript, ScriptedLayer } from '../../../../test/support/script
 import { randomInt } from '../base/rng.ts'
 import type { Env, PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
-import { SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
+import { SWIM_TAGS } from '../membership/swim/messages.ts'
 import {
   applySchedule,
   type NetworkOptions,

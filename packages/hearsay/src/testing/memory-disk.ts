@@ -1,9 +1,10 @@
 import { HearsayError } from '../base/errors.ts'
 import { encodeUtf8 } from '../base/utf8.ts'
+import type { StorageWrite } from '../core/record-storage.ts'
+import { MemoryStorage } from '../features/store/index.ts'
 import { fileError } from '../host/file-error.ts'
 import type { FileHandle, FileStatus, FileSystem } from '../host/file-system.ts'
 import type { ClosableStorage, Host } from '../host/host.ts'
-import { MemoryStorage, type StorageWrite } from '../protocols/state/store/storage.ts'
 import type { Undo } from '../sim/index.ts'
 
 /** One process's access to a {@link MemoryDisk}. */

@@ -1,14 +1,8 @@
 import type { PeerId } from '../core/env.ts'
 import { type Message, PACKET, type Packet, packet } from '../core/message.ts'
 import { MAX_PARTS } from '../codec/frame/compound.ts'
-import { type Query, SERF_TAGS } from '../protocols/membership/serf/messages.ts'
-import {
-  type Alive,
-  type PushPull,
-  type Refusal,
-  type Stamped,
-  SWIM_TAGS,
-} from '../protocols/membership/swim/messages.ts'
+import { type Query, SERF_TAGS } from '../membership/serf/messages.ts'
+import { type Alive, type PushPull, type Refusal, type Stamped, SWIM_TAGS } from '../membership/swim/messages.ts'
 import type { DropLog } from './drop-log.ts'
 import type { TransportOptions } from './ports.ts'
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { packet } from '../core/message.ts'
-import { SERF_TAGS } from '../protocols/membership/serf/messages.ts'
-import { SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
+import { SERF_TAGS } from '../membership/serf/messages.ts'
+import { SWIM_TAGS } from '../membership/swim/messages.ts'
 import { MessageCounts } from './message-counts.ts'
 
 describe('MessageCounts', () => {

@@ -1,8 +1,8 @@
 import type { Channel } from '../core/env.ts'
 import { type Message, PACKET, type Packet } from '../core/message.ts'
 import type { Protocol } from '../core/protocol.ts'
-import { SERF_TAGS } from '../protocols/membership/serf/messages.ts'
-import { SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
+import { SERF_TAGS } from '../membership/serf/messages.ts'
+import { SWIM_TAGS } from '../membership/swim/messages.ts'
 
 /** Message counts by channel and by type, such as `swim_ping`. Types with a count of zero are omitted. */
 export type MessageTotals = Readonly<Partial<Record<Channel, Readonly<Record<string, number>>>>>

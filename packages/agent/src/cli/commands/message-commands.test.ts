@@ -5,7 +5,7 @@ import { runCli } from '../../../../../test/support/run-cli.ts'
 import type { ProgramResult } from '../../../../../test/support/run-program.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import type { EventLine, QueryResponseLine, TopicLine } from '../../index.ts'
-import type { ReceivedQuery } from '../../../../hearsay/src/plugins/serf/received-query.ts'
+import type { ReceivedQuery } from '../../../../hearsay/src/features/serf/received-query.ts'
 import { a, b, start, ask } from '../../../../../test/support/two-agents.ts'
 
 describe('hearsay event', () => {

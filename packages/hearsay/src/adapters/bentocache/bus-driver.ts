@@ -1,8 +1,8 @@
 import { errorMessage, HearsayError } from '../../base/errors.ts'
 import type { BaseNode } from '../../node/base-node.ts'
-import type { CacheApi } from '../../plugins/cache/index.ts'
-import type { PubSubApi, Topic } from '../../plugins/pubsub/index.ts'
-import { type Codec, decodeText } from '../../plugins/shared/codec.ts'
+import type { CacheApi } from '../../features/cache/index.ts'
+import type { PubSubApi, Topic } from '../../features/topics/index.ts'
+import { type Codec, decodeText } from '../../plugin-api/codec.ts'
 import { guardStaleness, type LocalCache } from './staleness-guard.ts'
 
 /** The parts of a node that the bus uses. */

@@ -1,4 +1,4 @@
-import type { Cache, CacheApi } from '../../plugins/cache/index.ts'
+import type { Cache, CacheApi } from '../../features/cache/index.ts'
 
 /** A store's L1 driver. Clearing it also clears its namespaces. */
 export interface LocalCache {

@@ -1,5 +1,5 @@
 import { badOption } from '../../base/errors.ts'
-import { checkNode } from '../../plugins/shared/check-node.ts'
+import { checkNode } from '../../plugin-api/check-node.ts'
 import { BusDriver, type BusNode } from './bus-driver.ts'
 import type { LocalCache } from './staleness-guard.ts'
 

@@ -1,7 +1,6 @@
 import type { HostPort } from '../../base/address.ts'
+import { type Catalog, selectInstances, type ServiceInstance } from '../../features/catalog/index.ts'
 import type { PluginContext } from '../../node/plugin.ts'
-import type { Catalog, ServiceInstance } from '../../plugins/catalog/api.ts'
-import { selectInstances } from '../../plugins/catalog/select.ts'
 import type { AddressSource, ServiceTarget } from './address-source.ts'
 
 /** Finds a service's addresses in the catalog. After the node has closed, channels keep the last known ones. */

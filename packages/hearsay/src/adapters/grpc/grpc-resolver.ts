@@ -1,7 +1,7 @@
 import { badOption } from '../../base/errors.ts'
 import { checkOptionTypes } from '../../node/option-types.ts'
 import type { Plugin } from '../../node/plugin.ts'
-import { catalog } from '../../plugins/catalog/index.ts'
+import { catalog } from '../../features/catalog/index.ts'
 import { CatalogAddresses } from './catalog-addresses.ts'
 import { MemberAddresses } from './member-addresses.ts'
 import { type GrpcModule, registerResolver } from './resolver.ts'

@@ -1,7 +1,7 @@
 import { badOption, errorMessage, HearsayError } from '../../base/errors.ts'
 import type { Member } from '../../node/api.ts'
 import { safely } from '../../node/safely.ts'
-import type { Topic, TopicGap, TopicMessage } from '../../plugins/pubsub/index.ts'
+import type { Topic, TopicGap, TopicMessage } from '../../features/topics/index.ts'
 import {
   type CallId,
   type CallInfo,

@@ -1,7 +1,7 @@
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
-import type { PubSubApi } from '../../plugins/pubsub/index.ts'
-import type { RpcApi } from '../../plugins/rpc/index.ts'
+import type { PubSubApi } from '../../features/topics/index.ts'
+import type { RpcApi } from '../../features/rpc/index.ts'
 
 /** The parts of a node that the socket.io adapter uses. Every node has them. */
 export type AdapterNode = Pick<BaseNode, 'instance' | 'isClosed' | 'ready' | 'member' | 'members'> &

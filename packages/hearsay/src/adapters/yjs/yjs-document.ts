@@ -1,7 +1,7 @@
 import * as Y from 'yjs'
 import { errorMessage, HearsayError } from '../../base/errors.ts'
+import type { ReplicaContext } from '../../features/crdt/index.ts'
 import { safely } from '../../node/safely.ts'
-import type { ReplicaContext } from '../../protocols/state/index.ts'
 import { YjsState } from './yjs-state.ts'
 
 /** Transaction origin of updates that come from a peer or from another handle on this node. */

@@ -1,12 +1,10 @@
 import * as Y from 'yjs'
+import type { ByteReader } from '../../base/encoding/byte-reader.ts'
+import type { ByteWriter } from '../../base/encoding/byte-writer.ts'
+import { DecodeError } from '../../base/encoding/decode-error.ts'
 import { errorMessage } from '../../base/errors.ts'
-import {
-  type ByteReader,
-  type ByteWriter,
-  CausalContext,
-  DecodeError,
-  type CrdtState,
-} from '../../protocols/state/index.ts'
+import type { CrdtState } from '../../features/crdt/index.ts'
+import { CausalContext } from '../../replication/clocks/causal-context.ts'
 
 /** The encoding of an empty Yjs update. */
 const EMPTY_UPDATE = Uint8Array.of(0, 0)

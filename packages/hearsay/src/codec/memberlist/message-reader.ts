@@ -15,7 +15,7 @@ import {
   type Suspect,
   SWIM_TAGS,
   type UserData,
-} from '../../protocols/membership/swim/messages.ts'
+} from '../../membership/swim/messages.ts'
 import { MsgpackReader } from '../msgpack/reader.ts'
 import { SERF_IDS } from '../serf/bodies.ts'
 import { readSerfMessage, readSerfState } from '../serf/to-message.ts'

@@ -1,6 +1,6 @@
 import type { Address } from '../../core/address-book.ts'
 import type { Message } from '../../core/message.ts'
-import { SERF_TAGS, type SerfMessage } from '../../protocols/membership/serf/messages.ts'
+import { SERF_TAGS, type SerfMessage } from '../../membership/serf/messages.ts'
 import {
   type Alive,
   type Dead,
@@ -14,7 +14,7 @@ import {
   type Suspect,
   SWIM_TAGS,
   type SwimMessage,
-} from '../../protocols/membership/swim/messages.ts'
+} from '../../membership/swim/messages.ts'
 import { NO_BYTES } from '../msgpack/reader.ts'
 import type { Sink } from '../msgpack/sink.ts'
 import { MsgpackWriter } from '../msgpack/writer.ts'

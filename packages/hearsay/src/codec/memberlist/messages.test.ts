@@ -9,14 +9,8 @@ import {
 import { AddressBook } from '../../core/address-book.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { Message } from '../../core/message.ts'
-import { SERF_TAGS } from '../../protocols/membership/serf/messages.ts'
-import {
-  type Ack,
-  type Alive,
-  type PushPull,
-  SWIM_TAGS,
-  type UserData,
-} from '../../protocols/membership/swim/messages.ts'
+import { SERF_TAGS } from '../../membership/serf/messages.ts'
+import { type Ack, type Alive, type PushPull, SWIM_TAGS, type UserData } from '../../membership/swim/messages.ts'
 import { blob } from '../msgpack/go-codecs.ts'
 import { MsgpackReader } from '../msgpack/reader.ts'
 import { encodeValue } from '../msgpack/struct.ts'

@@ -1,5 +1,5 @@
 import { NO_BYTES } from '../msgpack/reader.ts'
-import type { Versions } from '../../protocols/membership/swim/messages.ts'
+import type { Versions } from '../../membership/swim/messages.ts'
 
 const COUNT = 6
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { checkCoordinateBytes } from '../../../../../test/vectors/check-coordinate-vectors.ts'
-import { origin } from '../../protocols/membership/coordinates/coordinate.ts'
+import { origin } from '../../membership/coordinates/coordinate.ts'
 import { WireError } from '../../core/wire-error.ts'
 import { coordinateCodec, decodeCoordinate, encodeCoordinate } from './coordinates.ts'
 

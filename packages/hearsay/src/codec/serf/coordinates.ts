@@ -1,5 +1,5 @@
-import type { Coordinate } from '../../protocols/membership/coordinates/coordinate.ts'
-import type { CoordinateCodec } from '../../protocols/membership/coordinates/coordinates.ts'
+import type { Coordinate } from '../../membership/coordinates/coordinate.ts'
+import type { CoordinateCodec } from '../../membership/coordinates/coordinates.ts'
 import { MsgpackReader } from '../msgpack/reader.ts'
 import { MsgpackWriter } from '../msgpack/writer.ts'
 import { WireError } from '../../core/wire-error.ts'

@@ -6,7 +6,7 @@ import type {
   Relay,
   SerfState,
   UserEvent,
-} from '../../protocols/membership/serf/messages.ts'
+} from '../../membership/serf/messages.ts'
 import type { Addresses } from '../memberlist/addresses.ts'
 import { NO_ITEMS } from '../msgpack/containers.ts'
 import { NO_BYTES } from '../msgpack/reader.ts'

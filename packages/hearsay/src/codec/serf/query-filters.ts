@@ -1,4 +1,4 @@
-import type { QueryFilter } from '../../protocols/membership/serf/messages.ts'
+import type { QueryFilter } from '../../membership/serf/messages.ts'
 import { listOf } from '../msgpack/containers.ts'
 import { text } from '../msgpack/go-codecs.ts'
 import { MsgpackReader } from '../msgpack/reader.ts'

@@ -10,7 +10,7 @@ import {
   serfStates,
 } from '../../../../../test/support/arbitrary-messages.ts'
 import type { Message } from '../../core/message.ts'
-import { type Query, SERF_TAGS, type SerfState } from '../../protocols/membership/serf/messages.ts'
+import { type Query, SERF_TAGS, type SerfState } from '../../membership/serf/messages.ts'
 import { Addresses } from '../memberlist/addresses.ts'
 import { MsgpackReader } from '../msgpack/reader.ts'
 import { encodeValue } from '../msgpack/struct.ts'

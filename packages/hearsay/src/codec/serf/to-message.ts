@@ -8,7 +8,7 @@ import {
   SERF_TAGS,
   type SerfState,
   type UserEvent,
-} from '../../protocols/membership/serf/messages.ts'
+} from '../../membership/serf/messages.ts'
 import type { Addresses } from '../memberlist/addresses.ts'
 import type { MsgpackReader } from '../msgpack/reader.ts'
 import { JOIN, LEAVE, QUERY, QUERY_RESPONSE, RELAY_HEADER, SERF_IDS, STATE, USER_EVENT } from './bodies.ts'

@@ -1,10 +1,5 @@
 import type { Message } from '../../core/message.ts'
-import {
-  type MemberRecord,
-  type PushPull,
-  type PushPullReply,
-  SWIM_TAGS,
-} from '../../protocols/membership/swim/messages.ts'
+import { type MemberRecord, type PushPull, type PushPullReply, SWIM_TAGS } from '../../membership/swim/messages.ts'
 import {
   PUSH_PULL_HEADER,
   PUSH_PULL_NODE,

@@ -1,17 +1,18 @@
 import { HearsayError } from '../../base/errors.ts'
-import type {
-  StrongChange,
-  StrongEntry,
-  StrongGuard,
-  StrongLease,
-  StrongOperation,
-  StrongRange,
-  StrongResult,
-  StrongStatus,
-  StrongTransaction,
-} from '../../plugins/strong-store/api.ts'
-import type { ChangeBatch, StrongBackend } from '../../plugins/strong-store/client.ts'
-import { compacted } from '../../plugins/strong-store/history.ts'
+import {
+  type ChangeBatch,
+  compacted,
+  type StrongBackend,
+  type StrongChange,
+  type StrongEntry,
+  type StrongGuard,
+  type StrongLease,
+  type StrongOperation,
+  type StrongRange,
+  type StrongResult,
+  type StrongStatus,
+  type StrongTransaction,
+} from '../../features/strong-store/index.ts'
 import type { Gateway } from './gateway.ts'
 
 /** A watch checks this often that its member still answers, because a frozen member looks like an idle one. */

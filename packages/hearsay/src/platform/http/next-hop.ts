@@ -1,7 +1,6 @@
 import { HearsayError } from '../../base/errors.ts'
+import type { KeyHold, OpenRing, Ring, RingChange, RingMember } from '../../features/ring/index.ts'
 import type { Member } from '../../node/api.ts'
-import type { KeyHold, Ring, RingChange, RingMember } from '../../plugins/ring/api.ts'
-import type { OpenRing } from '../../plugins/ring/open-ring.ts'
 
 /** A request that waits this long for a key may come from a handler that the key is waiting for. */
 const BORROW_AFTER_MS = 500

@@ -1,5 +1,5 @@
-import { assertStoreFormat } from '../../plugins/store/store-identity.ts'
-import { assertStrongFormat } from '../../plugins/strong-store/engine.ts'
+import { assertStoreFormat } from '../../features/store/index.ts'
+import { assertStrongFormat } from '../../features/strong-store/index.ts'
 import { LmdbStorage } from './lmdb-storage.ts'
 
 /** Checks that a store's existing folder can be opened, and changes no data. @throws {HearsayError} As opening it would. */

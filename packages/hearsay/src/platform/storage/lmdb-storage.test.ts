@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { open, type RootDatabase } from 'lmdb'
 import { describe, expect, it } from 'vitest'
-import type { DamageOutcomes, DamagePlan } from '../../../../../test/durability/damaged-file-process.ts'
+import type { DamageOutcomes, DamagePlan } from '../../../../../test/features/store/durability/damaged-file-process.ts'
 import { runInChild } from '../../../../../test/support/run-in-child.ts'
 import { TestProcess } from '../../../../../test/support/child-process.ts'
 import { describeStorage, keysOf, written } from '../../../../../test/support/storage-contract.ts'
@@ -213,7 +213,7 @@ describe('LmdbStorage', () => {
   it('reports a truncated or damaged file with ERR_CORRUPT, and never crashes', { timeout: 120_000 }, () =>
     withFolder(async (folder) => {
       const plan: DamagePlan = { folder, flips: 100 }
-      const script = 'test/durability/damaged-file-process.js'
+      const script = 'test/features/store/durability/damaged-file-process.js'
       const { flipped, ...pages } = await runInChild<DamageOutcomes>(script, plan, { progress: () => {} })
       // The file is still intact if the damaged page is free, or holds only a value, which has its own checksum.
       for (const outcomes of Object.values(pages)) {

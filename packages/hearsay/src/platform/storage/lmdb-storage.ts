@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { HearsayError } from '../../base/errors.ts'
+import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
 import { fileError } from '../../host/file-error.ts'
-import type { RecordStorage, StorageWrite } from '../../protocols/state/index.ts'
 import { MAX_KEY_LENGTH } from './lmdb-codec.ts'
 import { assertFreeSpace, type LmdbDatabase, openDatabase } from './lmdb-file.ts'
 import { type StorageEntry, WriteBuffer } from './write-buffer.ts'

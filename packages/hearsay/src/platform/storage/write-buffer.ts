@@ -1,4 +1,5 @@
-import { MemoryStorage, type StorageWrite } from '../../protocols/state/index.ts'
+import type { StorageWrite } from '../../core/record-storage.ts'
+import { MemoryStorage } from '../../features/store/index.ts'
 
 /** A key and its record. */
 export type StorageEntry = readonly [key: string, record: Uint8Array]

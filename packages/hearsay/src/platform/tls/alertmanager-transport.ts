@@ -1,8 +1,9 @@
 import type { Socket } from 'node:net'
 import { parseAddress } from '../../base/address.ts'
-import { decodeTransportFrame, encodeTransportFrame, FRAME_HEADER_BYTES, WireError } from '../../codec/index.ts'
+import { WireError } from '../../codec/index.ts'
 import type { AddressBook } from '../../core/address-book.ts'
 import type { PeerId } from '../../core/env.ts'
+import { decodeTransportFrame, encodeTransportFrame, FRAME_HEADER_BYTES } from '../../features/alertmanager/index.ts'
 import { plainView } from '../plain-view.ts'
 
 /** Twice the maximum datagram size. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { type LayerScript, ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import type { PeerId } from '../../core/env.ts'
-import { SWIM_TAGS } from '../../protocols/membership/swim/messages.ts'
+import { SWIM_TAGS } from '../../membership/swim/messages.ts'
 import type { SimNode } from './sim-node.ts'
 import { Simulation } from './simulation.ts'
 

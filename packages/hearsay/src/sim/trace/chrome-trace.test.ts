@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import type { Env, PeerId } from '../../core/env.ts'
-import { SWIM_TAGS } from '../../protocols/membership/swim/messages.ts'
+import { SWIM_TAGS } from '../../membership/swim/messages.ts'
 import { Simulation } from '../engine/simulation.ts'
 import { applySchedule } from '../faults/apply-schedule.ts'
 import type { FaultSchedule } from '../faults/fault.ts'

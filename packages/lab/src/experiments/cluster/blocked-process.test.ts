@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { type LayerScript, ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import type { PeerId } from '../../../../hearsay/src/core/env.ts'
 import { RecordingEnv } from '../../../../hearsay/src/core/recording-env.ts'
-import { SWIM_TAGS } from '../../../../hearsay/src/protocols/membership/swim/messages.ts'
+import { SWIM_TAGS } from '../../../../hearsay/src/membership/swim/messages.ts'
 import { BlockedProcess, type ThreadModel } from './blocked-process.ts'
 
 const PEER = 1 as PeerId

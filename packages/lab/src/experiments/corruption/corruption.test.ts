@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { BARE_VERSIONS } from '../../../../hearsay/src/protocols/membership/swim/versions.ts'
+import { BARE_VERSIONS } from '../../../../hearsay/src/membership/swim/versions.ts'
 import { evaluateClaims } from '../evaluate-claims.ts'
 import { corruptedState } from './corrupted-state.ts'
 import { BitFlipCluster } from './bit-flip-cluster.ts'

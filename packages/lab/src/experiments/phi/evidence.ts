@@ -32,7 +32,7 @@ export const phiEvidence: Experiment = {
   id: 'phi-evidence',
   title: 'Heartbeats alongside probes: time to suspect a dead host, and the effect of packet loss',
   source:
-    'hearsay’s own: packages/hearsay/src/protocols/detection/phi/evidence with packages/hearsay/src/protocols/membership/swim',
+    'hearsay’s own: packages/hearsay/src/membership/detection/phi/evidence with packages/hearsay/src/membership/swim',
   parameters: {
     members: MEMBERS,
     crashes: CRASHES,

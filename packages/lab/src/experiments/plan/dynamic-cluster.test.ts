@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../../hearsay/src/core/env.ts'
-import { type Dead, SWIM_TAGS } from '../../../../hearsay/src/protocols/membership/swim/messages.ts'
+import { type Dead, SWIM_TAGS } from '../../../../hearsay/src/membership/swim/messages.ts'
 import { nodeName } from '../../layers/membership.ts'
 import { DynamicCluster } from './dynamic-cluster.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { SerfEvent } from '../../../../hearsay/src/protocols/membership/serf/events.ts'
+import type { SerfEvent } from '../../../../hearsay/src/membership/serf/events.ts'
 import { PendingEvent } from './pending-event.ts'
 
 const DONE: SerfEvent = { type: 'leave-done' }

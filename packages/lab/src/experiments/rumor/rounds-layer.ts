@@ -18,8 +18,7 @@ export const roundsLayer: Experiment = {
   source: ROUNDS_SOURCE,
   parameters: {
     nodes: SIZES.join(', '),
-    layer:
-      'packages/hearsay/src/protocols/dissemination/rumor, stop "no-end", evaluateAt "cycle-start", phase "in-step"',
+    layer: 'packages/hearsay/src/features/rumor/protocol, stop "no-end", evaluateAt "cycle-start", phase "in-step"',
     end: 'the cycle in which the last node is informed; transmissions are counted until then',
     runs: `${RUNS['1e3']} with 1,000 nodes, ${RUNS['1e4']} with 10,000`,
     bands: 'those of 2,000 runs of the model, or four standard errors of these runs if that is wider',

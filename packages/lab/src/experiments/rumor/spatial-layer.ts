@@ -44,7 +44,7 @@ export const spatialLayer: Experiment = {
   parameters: {
     map: `${MAP.first} and ${SECOND} sites on two continents joined by one link; the paper's topology is not published, so only trends are compared`,
     layer:
-      'packages/hearsay/src/protocols/dissemination/rumor, push-pull, stop "no-end", payloads on request: rounds of anti-entropy',
+      'packages/hearsay/src/features/rumor/protocol, push-pull, stop "no-end", payloads on request: rounds of anti-entropy',
     peers: 'WeightedSampler with the paper’s sorted-list distribution',
     'compare traffic': 'accepted calls that cross the link, per cycle',
     'update traffic': 'payloads that cross the link, per rumor',

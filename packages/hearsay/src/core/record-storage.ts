@@ -1,0 +1,27 @@
+/** A key and its encoded record. An undefined record deletes the key. */
+export type StorageWrite = readonly [key: string, record: Uint8Array | undefined]
+
+/**
+ * The storage engine of a store: an ordered map from keys to bytes. Implement it to use a custom database.
+ *
+ * An implementation must meet this contract:
+ * - Keys are well-formed strings of up to 520 UTF-8 bytes, and may contain U+0000.
+ * - `get` and `entries` reflect a write immediately, even before it is durable.
+ * - Each write is atomic, and a write that survives a crash implies that all earlier writes do.
+ * - `onDurable` is called once the write would survive a crash, in write order, either during `write` or later between
+ *   two of the node's handlers. After a failure it is not called until that write has been repeated successfully: no
+ *   further write is acknowledged or pushed to peers meanwhile.
+ * - `write` copies the bytes that it retains. Bytes returned by `get` and `entries` never change afterward, and the
+ *   caller does not modify them.
+ */
+export interface RecordStorage {
+  /** Returns the encoded record, or undefined if the key is absent. */
+  get(key: string): Uint8Array | undefined
+  /**
+   * Returns the entries whose key is not less than `from`, ordered by the `<` operator (UTF-16 code units). `from` may
+   * be any string. Read lazily, because the caller often stops early. No write occurs during iteration.
+   */
+  entries(from: string): Iterable<readonly [key: string, record: Uint8Array]>
+  /** Applies the batch atomically and in order, and calls `onDurable` once it would survive a crash. */
+  write(batch: readonly StorageWrite[], onDurable: () => void): void
+}

@@ -1,0 +1,83 @@
+import type { Overrides } from '../../base/overrides.ts'
+import type { MountedProtocol, Plugin, PluginContext } from '../../node/plugin.ts'
+import { AccrualLevel } from '../../membership/detection/phi/evidence/accrual-level.ts'
+import {
+  type AccrualOptions,
+  accrualOptions,
+  heartbeatSettings,
+} from '../../membership/detection/phi/evidence/options.ts'
+import { SuspicionForwarder } from '../../membership/detection/phi/evidence/suspicion-forwarder.ts'
+import type { AccrualEvent } from '../../membership/detection/phi/heartbeats/events.ts'
+import { Heartbeats } from '../../membership/detection/phi/heartbeats/heartbeats.ts'
+import { HEARTBEAT_PROTOCOL } from '../../membership/detection/phi/heartbeats/protocol.ts'
+
+/** The options of `createNode()` that configure {@link accrual}. */
+export interface AccrualPluginOptions {
+  /**
+   * Enables a phi accrual failure detector (Hayashibara et al., 2004) alongside SWIM's probes. A member whose phi
+   * reaches the threshold becomes a suspect and can refute the suspicion. Heartbeats are exchanged only between members
+   * that set this option, never with memberlist or Serf. Default: disabled.
+   */
+  readonly accrual?: Overrides<AccrualOptions> | undefined
+}
+
+/** The state of the phi accrual detector. */
+export interface AccrualDetectorStats {
+  /** The phi at which this node currently suspects a member, including all adjustments. */
+  readonly threshold: number
+  /** The number of times that this node suspected a member whose heartbeats then resumed. */
+  readonly falseSuspicions: number
+  /** The fraction of recent probes without a timely direct ack. Only present with `adaptive`. */
+  readonly probeLoss?: number
+  /** The recent jitter of the probes' round-trip times, in milliseconds. Only present with `adaptive`. */
+  readonly jitterMs?: number
+}
+
+/** The fields that {@link accrual} adds to `node.stats()`. */
+export interface AccrualStats {
+  /** Undefined without the `accrual` option. */
+  readonly accrual?: AccrualDetectorStats
+}
+
+/** What {@link accrual} offers to other plugins. */
+export interface AccrualApi {
+  /** The heartbeat layer. Undefined if the detector is disabled. */
+  readonly heartbeats: MountedProtocol<Heartbeats, AccrualEvent> | undefined
+}
+
+/**
+ * The default plugin for phi accrual failure detection. It does nothing without options.
+ *
+ * @throws {OptionError} If an option is invalid.
+ */
+export function accrual(
+  options?: Overrides<AccrualOptions>,
+): Plugin<AccrualApi, never, AccrualStats> & { readonly isInternal: true } {
+  const checked = options && accrualOptions(options)
+  return {
+    name: 'accrual',
+    isInternal: true,
+    setup: (context) => ({ heartbeats: checked && mountHeartbeats(context, checked) }),
+  }
+}
+
+function mountHeartbeats(
+  context: PluginContext<never, AccrualStats>,
+  options: AccrualOptions,
+): MountedProtocol<Heartbeats, AccrualEvent> {
+  const swim = context.membership.swim.layer
+  const level = new AccrualLevel(options, swim)
+  const { network } = level
+  const settings = { ...heartbeatSettings(options), levels: [level] }
+  const heartbeats = context.mount(
+    HEARTBEAT_PROTOCOL,
+    (env, peers) => new Heartbeats(env, { node: swim.node, peers }, settings),
+  )
+  context.mountLocal(() => new SuspicionForwarder(swim), { listensTo: [heartbeats] })
+  if (network !== undefined) context.mountLocal(() => network, { listensTo: [context.membership.swim] })
+  context.stats(() => {
+    const quality = network && { probeLoss: network.loss, jitterMs: network.jitterMs }
+    return { accrual: { threshold: level.value, falseSuspicions: level.falseAlarms, ...quality } }
+  })
+  return heartbeats
+}

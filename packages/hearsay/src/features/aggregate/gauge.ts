@@ -1,0 +1,118 @@
+import type { Aggregate } from './protocol/aggregates.ts'
+import type { QuantitySource } from './protocol/aggregation.ts'
+import { Iterators } from '../../plugin-api/iterators.ts'
+import type { GroupBy } from './group-by.ts'
+
+/** Options for `node.aggregate()`. */
+export interface GaugeOptions {
+  /**
+   * Aggregates only among the members that have this node's region, zone, or value of a tag (`'tag:rack'`). To change
+   * the group, change the tag with `node.setTags()`. Default: the whole cluster.
+   */
+  readonly by?: GroupBy | undefined
+  /** Closes the gauge when aborted. */
+  readonly signal?: AbortSignal
+}
+
+/** The node operations that a gauge depends on. */
+export interface GaugeHost {
+  set(gauge: Gauge, source: QuantitySource): void
+  latest(gauge: Gauge): Aggregate | undefined
+  ownGroup(by: GroupBy): string | undefined
+  closeGauge(gauge: Gauge): void
+}
+
+/**
+ * A numeric value that each node sets locally, such as its load, and that is aggregated across the cluster or a group
+ * every 30 seconds. Create one with `node.aggregate()`.
+ *
+ * @example
+ * const load = node.aggregate('load')
+ * load.set(0.7)
+ * for await (const { mean } of load) console.log(mean.value)
+ */
+export class Gauge implements AsyncIterable<Aggregate>, Disposable {
+  readonly name: string
+  /** The `by` option. Undefined for a cluster-wide gauge. */
+  readonly by: GroupBy | undefined
+  readonly #host: GaugeHost
+  readonly #signal: AbortSignal | undefined
+  readonly #iterators = new Iterators<Aggregate>()
+  readonly #close = (): void => this.close()
+  #isClosed = false
+
+  /** @internal Use `node.aggregate()`. */
+  constructor(host: GaugeHost, name: string, { by, signal }: GaugeOptions) {
+    this.#host = host
+    this.name = name
+    this.by = by
+    this.#signal = signal
+    signal?.addEventListener('abort', this.#close, { once: true })
+  }
+
+  /**
+   * This node's current group: its region, `region/zone`, or the value of the tag. Undefined for a cluster-wide gauge,
+   * and while the node lacks the tag.
+   */
+  get group(): string | undefined {
+    return this.by && this.#host.ownGroup(this.by)
+  }
+
+  /** Whether the gauge has been closed. */
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  /**
+   * Sets this node's value.
+   *
+   * The value takes effect in the next 30-second round, or in the current round if the node had no value and there is
+   * still time. Gauges with the same name and `by` on one node share one value; the last `set()` wins.
+   *
+   * @param value - A finite number, or a function that is called once per round. If the function does not return a
+   *   finite number, this node contributes no value to that round. An exception also emits the warning `ERR_CALLBACK`.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if `value` is neither a finite number nor a function; `ERR_CLOSED`.
+   * @example
+   * node.aggregate('heap').set(() => process.memoryUsage().heapUsed)
+   */
+  set(value: number | (() => number | undefined)): void {
+    this.#host.set(this, value)
+  }
+
+  /**
+   * The result of the last round. Undefined until a round has completed on this node in its current group, if no node had
+   * a value, or if the name is beyond the limit of 64 in the cluster or group (the warning `ERR_GAUGE_LIMIT`).
+   */
+  get latest(): Aggregate | undefined {
+    return this.#host.latest(this)
+  }
+
+  /** Yields the result of each future round until the gauge is closed. A slow consumer gets only the latest result. */
+  [Symbol.asyncIterator](): AsyncIterableIterator<Aggregate> {
+    return this.#iterators.open({ limit: 1 })
+  }
+
+  /**
+   * Closes the gauge. Closing the last gauge with this name withdraws this node's value.
+   *
+   * @example
+   * gauge.close()
+   */
+  close(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#signal?.removeEventListener('abort', this.#close)
+    this.#iterators.end()
+    this.#host.closeGauge(this)
+  }
+
+  /** Calls {@link close} at the end of a `using` block. */
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
+  /** @internal Delivers a new result to the iterators. */
+  emit(result: Aggregate): void {
+    this.#iterators.push(result)
+  }
+}

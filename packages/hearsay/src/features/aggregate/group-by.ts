@@ -1,0 +1,28 @@
+import { badOption } from '../../base/errors.ts'
+import type { Member } from '../../node/api.ts'
+import { checkName } from '../../plugin-api/validation.ts'
+
+const TAG_PREFIX = 'tag:'
+
+/** The attribute that divides members into groups: their region, their zone, or a tag, as in `'tag:rack'`. */
+export type GroupBy = 'region' | 'zone' | `tag:${string}`
+
+/** The fields of a member that decide its groups. An empty region or zone counts as not set. */
+export type GroupAttributes = Pick<Member, 'region' | 'zone' | 'tags'>
+
+/** Returns the name of a member's group, or `undefined` if the member lacks the attribute. */
+export function groupName({ region, zone, tags }: GroupAttributes, by: string): string | undefined {
+  if (by === 'region') return region || undefined
+  if (by === 'zone') return zone && region ? `${region}/${zone}` : zone || undefined
+  const tag = by.slice(TAG_PREFIX.length)
+  return by.startsWith(TAG_PREFIX) && Object.hasOwn(tags, tag) ? tags[tag] : undefined
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` if `by` is invalid, or this node can never have such a group. */
+export function checkGroupBy(self: GroupAttributes, by: string): void {
+  if (by.startsWith(TAG_PREFIX)) return checkName('tag', by.slice(TAG_PREFIX.length))
+  if (by !== 'region' && by !== 'zone')
+    throw badOption(`option "by" is "${by}", but must be "region", "zone" or a tag, such as "tag:rack"`)
+  if (groupName(self, by) === undefined)
+    throw badOption(`cannot aggregate by ${by}, because this node has none: pass the option "${by}" to createNode()`)
+}

@@ -1,0 +1,57 @@
+import type { Plugin } from '../../node/plugin.ts'
+import type { Aggregate } from './protocol/aggregates.ts'
+import { aggregationOptions } from './protocol/options.ts'
+import { checkNames } from '../../plugin-api/validation.ts'
+import type { Gauge, GaugeOptions } from './gauge.ts'
+import { type AggregationSettings, Gauges } from './gauges.ts'
+
+export { Gauge, type GaugeOptions } from './gauge.ts'
+export type { AggregationSettings } from './gauges.ts'
+
+/** The methods that {@link aggregate} adds to a node. */
+export interface AggregateApi {
+  /**
+   * Registers a gauge that is aggregated across the cluster. Each node sets its own value and receives estimates of the
+   * mean, sum, minimum, maximum, quantiles and node count every 30 seconds. With the option `by`, the estimates cover only
+   * the node's own region, zone or other group.
+   *
+   * @param name - 1 to 128 bytes of UTF-8.
+   * @throws {HearsayError} `ERR_BAD_OPTION`, also if `by` is `region` or `zone` and the node has none; `ERR_BUSY` if 64
+   *   gauges are already open; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const load = node.aggregate('load')
+   * load.set(0.7)
+   * for await (const { mean } of load) console.log(mean.value)
+   */
+  aggregate(name: string, options?: GaugeOptions): Gauge
+
+  /**
+   * Returns the latest aggregate of every cluster-wide gauge, by name, including gauges that are not open on this node.
+   *
+   * @example
+   * console.log(node.aggregates().get('load')?.mean.value)
+   */
+  aggregates(): ReadonlyMap<string, Aggregate>
+}
+
+/**
+ * Adds aggregates of numeric gauges, across the cluster or by group. It is a default plugin.
+ *
+ * @throws {OptionError} If a setting is invalid.
+ * @example
+ * function setup(context: PluginContext): void {
+ *   context.use(aggregate()).aggregate('load').set(0.7)
+ * }
+ */
+export function aggregate(settings: AggregationSettings = {}): Plugin<AggregateApi> {
+  checkNames('aggregation', settings, ['periodMs', 'cycles'])
+  const { periodMs, cycles } = aggregationOptions(settings)
+  return {
+    name: 'aggregate',
+    setup(context) {
+      const gauges = new Gauges(context, { periodMs, cycles })
+      context.hook('close', () => gauges.close())
+      return { aggregate: (name, options = {}) => gauges.open(name, options), aggregates: () => gauges.results }
+    },
+  }
+}

@@ -1,0 +1,142 @@
+import type { Env, PeerId } from '../../../core/env.ts'
+import type { LayerEvent } from '../../../core/event.ts'
+import type { Layer } from '../../../core/layer.ts'
+import type { Membership, MembershipEvent } from '../../../core/ports.ts'
+import { type ForeignState, SWIM_TAGS, type UserData } from '../../../membership/swim/messages.ts'
+import { EntryTable } from './entry-table.ts'
+import { type PartFormat, type StateEntry, type StatePart, toMs } from './state-entry.ts'
+import { OpaqueParts } from './opaque-parts.ts'
+
+/** Alertmanager's limit, half of a 1400-byte packet. Larger state is sent to each member over a stream. */
+const MAX_GOSSIPED_BYTES = 700
+/** Keeps the state below the 20 MiB push-pull limit, above which peers could not receive it. */
+const MAX_BYTES = 15 * 1024 * 1024
+/** How far an update may be ahead of this node's wall clock. One from the far future could never be replaced. */
+const MAX_AHEAD_MS = 3_600_000
+/** How often expired entries are removed, in milliseconds. This is Alertmanager's maintenance interval. */
+const MAINTENANCE_INTERVAL_MS = 15 * 60_000
+/** Application broadcasts have lower priority than membership updates. */
+const LANE = 1
+
+/**
+ * The replicated state of an Alertmanager cluster: silences and the notification log. Like an Alertmanager, the node
+ * stores the state, gossips updates, and includes it in push-pull exchanges.
+ *
+ * @example
+ * const createState = (format: PartFormat) => new AlertmanagerState(env, swim, format, Date.now)
+ */
+export class AlertmanagerState implements Layer {
+  readonly #env: Env
+  readonly #membership: Membership
+  readonly #format: PartFormat
+  readonly #wallMs: () => number
+  readonly #tables = new Map<string, EntryTable>()
+  readonly #opaque = new OpaqueParts()
+
+  /** @param wallMs - Returns the wall-clock time in milliseconds since the Unix epoch, used for expiry. */
+  constructor(env: Env, membership: Membership, format: PartFormat, wallMs: () => number) {
+    this.#env = env
+    this.#membership = membership
+    this.#format = format
+    this.#wallMs = wallMs
+    membership.provideState(() => this.#state())
+  }
+
+  start(): void {
+    this.#env.setTimer(MAINTENANCE_INTERVAL_MS, 0, 0)
+  }
+
+  /** Returns all unexpired state. */
+  parts(): readonly StatePart[] {
+    const now = this.#wallMs()
+    const read = [...this.#tables].map(([key, table]): StatePart => ({ key, entries: table.entries(now) }))
+    return [...read, ...this.#opaque.all]
+  }
+
+  /** Returns the unexpired entries of one key. */
+  entries(key: string): readonly StateEntry[] {
+    return this.#tables.get(key)?.entries(this.#wallMs()) ?? []
+  }
+
+  /** Merges locally created state and sends it to all members. Returns whether anything changed. */
+  share(part: StatePart): boolean {
+    const update = this.#merge(part, this.#env.self)
+    if (update === undefined) return false
+    const message = this.#toMessage(update)
+    if (message.payload.length <= MAX_GOSSIPED_BYTES) this.#membership.broadcast(message, LANE)
+    else this.#sendOverStreams(message)
+    return true
+  }
+
+  onMessage(): void {}
+
+  onTimer(): void {
+    for (const table of this.#tables.values()) table.removeExpired(this.#wallMs())
+    this.#env.setTimer(MAINTENANCE_INTERVAL_MS, 0, 0)
+  }
+
+  onEvent(event: LayerEvent): void {
+    const membershipEvent = event as MembershipEvent
+    if (membershipEvent.type !== 'user-data' && membershipEvent.type !== 'state') return
+    const { from } = membershipEvent
+    const onUnreadable = (reason: string): void => this.#reject(from, reason)
+    const parts =
+      membershipEvent.type === 'user-data'
+        ? this.#format.readPart(membershipEvent.payload, onUnreadable)
+        : this.#format.readState((membershipEvent.state as ForeignState).payload, onUnreadable)
+    for (const part of parts) this.#onPart(from, part)
+  }
+
+  /**
+   * Merges a received part and gossips the changes. Parts too large for gossip were already sent to every member by
+   * their origin.
+   */
+  #onPart(from: PeerId, part: StatePart): void {
+    const update = this.#merge(part, from)
+    if (update === undefined) return
+    if ('data' in update && this.#opaque.hasEvicted) return // evicted parts would circulate forever
+    const message = this.#toMessage(update)
+    if (message.payload.length <= MAX_GOSSIPED_BYTES) this.#membership.broadcast(message, LANE)
+  }
+
+  /** Returns the subset of the part that changed the state, if any. */
+  #merge(part: StatePart, from: PeerId): StatePart | undefined {
+    if ('data' in part) return this.#opaque.add(part) ? part : undefined
+    const { key } = part
+    const table = this.#tables.get(key) ?? new EntryTable()
+    this.#tables.set(key, table)
+    const now = this.#wallMs()
+    const timely = part.entries.filter(({ updatedAt }) => toMs(updatedAt) <= now + MAX_AHEAD_MS)
+    if (timely.length < part.entries.length)
+      this.#reject(from, `an update for "${key}" is more than an hour ahead of this node's clock`)
+    const merged = timely.map((entry) => table.merge(entry, now, this.#freeBytes()))
+    if (merged.includes(undefined)) this.#reject(from, `the state for "${key}" exceeds the limit of ${MAX_BYTES} bytes`)
+    const entries = timely.filter((_entry, i) => merged[i] === true)
+    return entries.length === 0 ? undefined : { key, entries }
+  }
+
+  #freeBytes(): number {
+    let free = MAX_BYTES
+    for (const table of this.#tables.values()) free -= table.bytes
+    return free
+  }
+
+  #state(): ForeignState {
+    return { tag: SWIM_TAGS.foreignState, payload: this.#format.writeState(this.parts()) }
+  }
+
+  #toMessage(part: StatePart): UserData {
+    return { tag: SWIM_TAGS.userData, payload: this.#format.writePart(part) }
+  }
+
+  #sendOverStreams(message: UserData): void {
+    for (const { node, peer, state } of this.#membership.members()) {
+      const isLive = state === 'alive' || state === 'suspect'
+      if (isLive && node !== this.#membership.node) this.#env.send(peer, message, 'stream')
+    }
+  }
+
+  #reject(from: PeerId, reason: string): void {
+    this.#env.emit({ type: 'state-refused', from, reason } as MembershipEvent)
+  }
+}

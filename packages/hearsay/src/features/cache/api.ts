@@ -1,0 +1,167 @@
+import type { EventEmitter } from 'events'
+import type { Codec, CodecName } from '../../plugin-api/codec.ts'
+
+/** Options for the `cache` plugin. */
+export interface CachePluginOptions {
+  /**
+   * How long a majority of the members assumes that a failed member may still be running behind a partition, in
+   * milliseconds. Until then, `maxStaleMs` limits the age of all entries. `Infinity` is allowed. Default: 300000.
+   */
+  readonly failedTimeoutMs?: number | undefined
+}
+
+/** The method that the cache plugin adds to a node. */
+export interface CacheApi {
+  /**
+   * Opens a cache. Each member keeps its own entries, and an invalidation reaches all members' caches of the same name.
+   *
+   * @param name - 1 to 90 bytes of UTF-8.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option, or if this node already has the cache open;
+   *   `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [cache()] })
+   * const prices = node.cache<number>('prices', { ttlMs: 60_000 })
+   * console.log(await prices.wrap('apple', async () => 42))
+   * await prices.invalidate('apple')
+   */
+  cache<T = unknown>(name: string, options?: CacheOptions<T>): Cache<T>
+}
+
+/** Options for `node.cache()`. */
+export interface CacheOptions<T = unknown> {
+  /** Holds the entries, and decides which to evict. Give each cache its own. Default: the latest 10,000 entries. */
+  readonly store?: CacheStore | undefined
+  /** How long an entry is served, from the start of its load, in milliseconds. `Infinity` is allowed. Default: 3600000. */
+  readonly ttlMs?: number | undefined
+  /**
+   * The longest time for which this node serves a value after a member has invalidated it, in milliseconds. While the node
+   * cannot confirm that it has missed no invalidation, it reloads the entries that are older than this. Below about 5000,
+   * that also happens in a healthy cluster. Default: 10000.
+   */
+  readonly maxStaleMs?: number | undefined
+  /** How long a loader may take before its callers get `ERR_TIMEOUT`, in milliseconds. Default: 30000. */
+  readonly loadTimeoutMs?: number | undefined
+  /** A client of the Redis server that is the second level. All members must use the same server. Default: none. */
+  readonly redis?: CacheRedis | undefined
+  /** How long to wait for Redis before continuing without it, in milliseconds. Default: 250. */
+  readonly redisTimeoutMs?: number | undefined
+  /** Whether concurrent loads of a key share one call of the loader per node, or per cluster. Default: `'local'`. */
+  readonly coalesce?: 'local' | 'cluster' | undefined
+  /** How long to wait for another member's load before calling the loader, in milliseconds. Default: 5000. */
+  readonly coalesceTimeoutMs?: number | undefined
+  /** Encodes values for Redis and for other members, up to 8 MiB. Otherwise it is not used. Default: `'structured'`. */
+  readonly codec?: CodecName | Codec<T> | undefined
+}
+
+/** A synchronous store, such as an `LRUCache` from `lru-cache`, or a `Map`. */
+export interface CacheStore {
+  get(key: string): unknown
+  /** Like `get`, without counting as a use. */
+  peek?(key: string): unknown
+  /** Receives an entry, whose `value` property is the cached value. */
+  set(key: string, entry: never): unknown
+  delete(key: string): unknown
+  keys(): Iterable<unknown>
+}
+
+/** The part of an `ioredis` client that a cache uses. */
+export interface CacheRedis {
+  eval(script: string, keyCount: number, ...args: (string | number)[]): Promise<unknown>
+}
+
+/** Loads a value from its source. The signal is aborted at `loadTimeoutMs`, and when the cache closes. */
+export type CacheLoader<T> = (context: { readonly key: string; readonly signal: AbortSignal }) => T | Promise<T>
+
+/** Options for `cache.wrap()`. Pass the same `tags` and `ttlMs` for a key everywhere: the call that loads it sets them. */
+export interface WrapOptions {
+  /** Up to 64 tags for {@link Cache.invalidateTag}, each of at most 1,024 bytes. Default: none. */
+  readonly tags?: readonly string[] | undefined
+  /** Overrides the cache's `ttlMs`. */
+  readonly ttlMs?: number | undefined
+  /** Rejects this call with `ERR_ABORTED` when aborted. The load continues for other callers, and is cached. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * A cache that this node has opened.
+ *
+ * The methods that invalidate take effect on this node at once, and also revoke the loads in flight. Their promises resolve
+ * when Redis, if there is one, has responded or timed out. They do not wait for other members. They reject with
+ * `ERR_BAD_OPTION`, `ERR_TOO_LARGE`, or `ERR_CLOSED` once the cache has closed or the node has handed over its state.
+ */
+export interface Cache<T = unknown> extends EventEmitter<CacheEvents>, AsyncDisposable {
+  readonly name: string
+  /** Whether this node has confirmed that it missed no invalidation older than `maxStaleMs`. */
+  readonly isConfirmed: boolean
+  /**
+   * Returns the cached value of a key, or loads and caches it. Concurrent calls share one load. If the key is invalidated
+   * during the load, the result is returned but not cached, and later calls start a new load.
+   *
+   * @param key - At most 1,024 bytes of UTF-8.
+   * @throws The loader's error, which is not cached.
+   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_NOT_PLAIN` or `ERR_TOO_LARGE` for a value that must be shared;
+   *   `ERR_TOO_LARGE` for a key or tag; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   */
+  wrap<V extends T = T>(key: string, load: CacheLoader<V>, options?: WrapOptions): Promise<V>
+  /**
+   * Returns the value that this node has cached for a key, or `undefined`. It does not read Redis.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_CLOSED`.
+   */
+  get(key: string): T | undefined
+  /** Invalidates one or more keys on all members. Call it after the write to the source has been committed. */
+  invalidate(keys: string | readonly string[]): Promise<void>
+  /** Invalidates the keys that start with a prefix. Each member scans its store. */
+  invalidatePrefix(prefix: string): Promise<void>
+  /** Invalidates the entries that have a tag, or any of several. */
+  invalidateTag(tags: string | readonly string[]): Promise<void>
+  /** Invalidates all entries of this cache, and of no other. */
+  clear(): Promise<void>
+  /** Removes this node's entries, and rejects pending calls with `ERR_CLOSED`. Earlier invalidations are still sent. */
+  close(): Promise<void>
+}
+
+/** The events of a cache. */
+export interface CacheEvents {
+  /** This node or another member has invalidated entries. `target` is the key, prefix or tag, and empty for `all`. */
+  invalidate: [invalidation: { readonly scope: 'key' | 'prefix' | 'tag' | 'all'; readonly target: string }]
+  /**
+   * This node has dropped all entries, because it may have missed an invalidation. `joined` is normal in a node's first
+   * seconds. `unconfirmed` follows a member's failure or a partition, and `suspended` a jump of the wall clock. One cause
+   * can emit several events.
+   */
+  gap: [gap: { readonly reason: CacheGapReason }]
+}
+
+/** Why a cache has dropped its entries. */
+export type CacheGapReason = 'joined' | 'unconfirmed' | 'suspended'
+
+/** One cache in `node.stats().cache.caches`: counters since it was opened. */
+export interface CacheStats {
+  readonly name: string
+  readonly isConfirmed: boolean
+  /** The reads that this node's store answered, and the others. */
+  readonly hits: number
+  readonly misses: number
+  /** The calls of a loader, and the values that came from Redis or from another member instead. */
+  readonly loads: number
+  readonly redisHits: number
+  readonly clusterHits: number
+  /** The loads that were not cached, because of an invalidation or a gap. */
+  readonly revokedLoads: number
+  /** The invalidations applied, including this node's own. */
+  readonly invalidations: number
+  readonly gaps: number
+  /** The calls to Redis that failed or timed out. */
+  readonly redisErrors: number
+}
+
+/** `node.stats().cache`. */
+export interface CachePluginStats {
+  /** The batches of invalidations sent, per recipient and including relayed ones, and those that left the region. */
+  readonly sent: number
+  readonly sentToOtherRegions: number
+  /** The failed members that may still be running. While there is one, no cache is confirmed. */
+  readonly failedMembers: readonly string[]
+  readonly caches: readonly CacheStats[]
+}

@@ -1,0 +1,109 @@
+import type { AsyncLocalStorage } from 'async_hooks'
+import { decodeText } from '../../plugin-api/codec.ts'
+
+/** A value with more dependencies than this is not shared with Redis or other members. */
+const MAX_SHARED_DEPENDENCIES = 1000
+/** JSON has no `Infinity`. */
+const MAX_TTL_MS = 1e12
+
+/** One load of a key, and the loads whose values its loader has read. Times are on `host.elapsed()`. */
+export interface Origin {
+  readonly cache: OriginCache
+  readonly key: string
+  readonly tags: readonly string[]
+  /** The value reflects every invalidation before this time. */
+  loadedAt: number
+  expiresAt: number
+  dependencies?: Set<Origin>
+}
+
+/** The cache that an {@link Origin} belongs to. */
+export interface OriginCache {
+  name(): string
+  /** Returns the time up to which a load is known to be valid, or `undefined` if its value must not be served. */
+  validAt(origin: Origin): number | undefined
+}
+
+type Header = [cache: string, key: string, tags: string[], ageMs: number, ttlMs: number][]
+
+/** The load whose loader is running in the current asynchronous context. Browsers have no such context. */
+let current: AsyncLocalStorage<{ origin: Origin | undefined }> | undefined
+let loaders = 0
+
+/** Calls a loader, and records the entries that it reads, in any cache, until `call` has settled. */
+export async function trackDependencies<T>(origin: Origin, call: () => Promise<T>): Promise<T> {
+  const hooks = current === undefined ? globalThis.process?.getBuiltinModule?.('async_hooks') : undefined
+  current ??= hooks && new hooks.AsyncLocalStorage()
+  const scope: { origin: Origin | undefined } = { origin }
+  loaders++
+  try {
+    return await (current === undefined ? call() : current.run(scope, call))
+  } finally {
+    scope.origin = undefined
+    if (--loaders === 0) current?.disable() // before Node.js 24, it slows down every promise of the process
+  }
+}
+
+/** Makes the calling loader, if there is one, depend on a load. */
+export function recordRead(origin: Origin): void {
+  const reader = current?.getStore()?.origin
+  if (reader !== undefined) (reader.dependencies ??= new Set()).add(origin)
+}
+
+/** Returns whether every value that a load has read, at any depth, may still be served. */
+export function hasValidDependencies(origin: Origin): boolean {
+  return origin.dependencies === undefined || flatten(origin).every((one) => one.cache.validAt(one) !== undefined)
+}
+
+/** Puts a line of JSON with a load's dependencies before its value. Returns `undefined` if it cannot be shared. */
+export function packValue(
+  origin: Origin,
+  value: Uint8Array,
+  find: (name: string) => OriginCache | undefined,
+): Uint8Array | undefined {
+  const header: Header = []
+  for (const one of flatten(origin)) {
+    const { cache, key, tags, expiresAt } = one
+    const validAt = find(cache.name()) === cache ? cache.validAt(one) : undefined
+    if (validAt === undefined || header.length === MAX_SHARED_DEPENDENCIES) return undefined
+    header.push([
+      cache.name(),
+      key,
+      [...tags],
+      origin.loadedAt - validAt,
+      Math.min(MAX_TTL_MS, expiresAt - origin.loadedAt),
+    ])
+  }
+  const line = new TextEncoder().encode(`${JSON.stringify(header)}\n`)
+  const bytes = new Uint8Array(line.length + value.length)
+  bytes.set(line)
+  bytes.set(value, line.length)
+  return bytes
+}
+
+/**
+ * Reverses {@link packValue} for a load that started at `loadedAt` or later. Returns `undefined` unless this node has the
+ * caches of all dependencies open, and can confirm that none has been invalidated.
+ */
+export function unpackValue(
+  bytes: Uint8Array,
+  loadedAt: number,
+  find: (name: string) => OriginCache | undefined,
+): { readonly value: Uint8Array; readonly dependencies: readonly Origin[] } | undefined {
+  const end = bytes.indexOf(0x0a)
+  const dependencies: Origin[] = []
+  for (const [name, key, tags, ageMs, ttlMs] of JSON.parse(decodeText(bytes.subarray(0, end))) as Header) {
+    const cache = find(name)
+    if (cache === undefined || dependencies.length === MAX_SHARED_DEPENDENCIES) return undefined
+    const origin = { cache, key, tags, loadedAt: loadedAt - ageMs, expiresAt: loadedAt + ttlMs }
+    if (cache.validAt(origin) === undefined) return undefined
+    dependencies.push(origin)
+  }
+  return { value: bytes.subarray(end + 1), dependencies }
+}
+
+function flatten({ dependencies }: Origin): Origin[] {
+  const all = new Set(dependencies)
+  for (const one of all) for (const inner of one.dependencies ?? []) all.add(inner)
+  return [...all]
+}

@@ -1,0 +1,118 @@
+import type { Host } from '../../host/host.ts'
+import type { Ring, RingApi } from '../ring/index.ts'
+
+/** The most requests that wait on one owner. Further callers load for themselves. */
+const MAX_WAITING = 10_000
+
+/** Asks for a value whose load started at most `maxAgeMs` ago, or ends a lease, with the value if there is one. */
+type LeaseRequest = { readonly maxAgeMs: number } | { readonly lease: number; readonly bytes: Uint8Array | undefined }
+
+/** Another member's value, a lease to load it, or neither, in which case the caller loads it without a lease. */
+export interface Grant {
+  readonly bytes?: Uint8Array
+  /** How long before the request the value's load started, at most. */
+  readonly ageMs?: number
+  readonly lease?: number
+}
+
+interface Waiter {
+  readonly arrivedAt: number
+  readonly notBefore: number
+  readonly resolve: (grant: Grant) => void
+}
+
+interface Lease {
+  readonly id: number
+  readonly grantedAt: number
+  readonly waiters: Waiter[]
+  readonly cancelExpiry: () => void
+}
+
+/**
+ * Coalesces loads across the cluster. A key's owner in a ring lets one member load it, and passes the value on to those
+ * that ask meanwhile (Nishtala et al., *Scaling Memcache at Facebook*, 2013). A member accepts only a load that started
+ * after the last invalidation that it has applied, so neither the owner nor the loading member must have that one yet.
+ */
+export class Leases {
+  readonly #host: Host
+  readonly #timeoutMs: number
+  readonly #ring: Ring<LeaseRequest, Grant>
+  readonly #granted = new Map<string, Lease>()
+  #waiting = 0
+
+  constructor(host: Host, rings: RingApi, name: string, timeoutMs: number) {
+    this.#host = host
+    this.#timeoutMs = timeoutMs
+    this.#ring = rings.ring<LeaseRequest, Grant>(`cache:${name}`, {
+      handle: (key, request) => this.#handle(key, request),
+    })
+    // A handoff waits for a key's running requests, and would hold up the request that they are waiting for.
+    this.#ring.on('change', ({ members }) =>
+      this.#dismiss((key) => members.length === 0 || !this.#ring.owner(key).self),
+    )
+  }
+
+  /** Asks the key's owner for a load that started after `since`. Any failure of the ring gives an empty grant. */
+  async acquire(key: string, since: number): Promise<Grant> {
+    return this.#request(key, { maxAgeMs: this.#host.elapsed() - since })
+  }
+
+  release(key: string, lease: number, bytes: Uint8Array | undefined): void {
+    void this.#request(key, { lease, bytes })
+  }
+
+  async close(): Promise<void> {
+    this.#dismiss(() => true)
+    await this.#ring.close()
+  }
+
+  async #request(key: string, request: LeaseRequest): Promise<Grant> {
+    try {
+      return { ...(await this.#ring.request(key, request, { timeoutMs: this.#timeoutMs })) }
+    } catch {
+      return {}
+    }
+  }
+
+  #handle(key: string, request: LeaseRequest): Grant | Promise<Grant> {
+    const lease = this.#granted.get(key)
+    if ('lease' in request) {
+      if (lease?.id === request.lease) this.#end(key, lease, request.bytes)
+      return {}
+    }
+    if (this.#waiting + this.#granted.size >= MAX_WAITING) return {}
+    if (lease === undefined) return this.#grant(key, [])
+    const arrivedAt = this.#host.elapsed()
+    this.#waiting++
+    return new Promise<Grant>((resolve) => {
+      lease.waiters.push({ arrivedAt, notBefore: arrivedAt - request.maxAgeMs, resolve })
+    }).finally(() => this.#waiting--)
+  }
+
+  #grant(key: string, waiters: Waiter[]): Grant {
+    const cancelExpiry = this.#host.schedule(this.#timeoutMs, () =>
+      this.#end(key, this.#granted.get(key) as Lease, undefined),
+    )
+    const id = this.#host.random()
+    this.#granted.set(key, { id, grantedAt: this.#host.elapsed(), waiters, cancelExpiry })
+    return { lease: id }
+  }
+
+  /** Answers the waiters that the value is recent enough for. The first of the others gets the next lease. */
+  #end(key: string, { grantedAt, waiters, cancelExpiry }: Lease, bytes: Uint8Array | undefined): void {
+    cancelExpiry()
+    this.#granted.delete(key)
+    const rest: Waiter[] = []
+    for (const waiter of waiters) {
+      if (bytes === undefined) waiter.resolve({})
+      else if (grantedAt > waiter.notBefore) waiter.resolve({ bytes, ageMs: Math.max(0, waiter.arrivedAt - grantedAt) })
+      else rest.push(waiter)
+    }
+    const next = rest.shift()
+    if (next !== undefined) next.resolve(this.#grant(key, rest))
+  }
+
+  #dismiss(matches: (key: string) => boolean): void {
+    for (const [key, lease] of this.#granted) if (matches(key)) this.#end(key, lease, undefined)
+  }
+}

@@ -1,0 +1,372 @@
+import { EventEmitter } from 'events'
+import { BoundedMap } from '../../base/bounded-map.ts'
+import { badOption, checkString, errorMessage, HearsayError } from '../../base/errors.ts'
+import { safely } from '../../node/safely.ts'
+import { type Codec, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
+import { type Context, warnOfCallback } from '../../plugin-api/context.ts'
+import { Operation } from '../../plugin-api/pending-operations.ts'
+import type { RingApi } from '../ring/index.ts'
+import type { Cache, CacheEvents, CacheLoader, CacheOptions, CacheStats, CacheGapReason, WrapOptions } from './api.ts'
+import { withDeadline } from './deadline.ts'
+import {
+  hasValidDependencies,
+  type Origin,
+  type OriginCache,
+  packValue,
+  recordRead,
+  trackDependencies,
+  unpackValue,
+} from './dependencies.ts'
+import { Entries, type Load, type Loaded } from './entries.ts'
+import { InvalidationTimes } from './invalidation-times.ts'
+import { Leases } from './leases.ts'
+import { checkKey, checkWrapOptions } from './options.ts'
+import type { Invalidation } from './protocol/messages.ts'
+import { RedisLevel } from './redis-level.ts'
+
+const DEFAULT_ENTRIES = 10_000
+const MAX_VALUE_BYTES = 8 * 1024 * 1024
+/** The clock that measured the age of a shared value may be this much slower than this node's. */
+const MAX_CLOCK_DRIFT = 0.01
+
+type Item = Pick<Invalidation, 'scope' | 'target'>
+
+const EVERYTHING: readonly Item[] = [{ scope: 'all', target: '' }]
+
+/** The services that the plugin provides to a cache. */
+export interface CacheOwner {
+  readonly context: Context
+  readonly rings: RingApi
+  /** Returns `host.elapsed()`, after reporting a gap if the machine has been suspended. */
+  now(): number
+  /** Returns the time before which this node has missed no invalidation. */
+  watermark(): number
+  /** Whether the other members have stopped sending invalidations to this node. */
+  hasLeft(): boolean
+  /** Sends invalidations to the other members, once it is known whether Redis has them. */
+  publish(cache: string, items: readonly Item[], isInRedis: boolean | Promise<boolean>): Promise<void>
+  /** Returns an open cache. */
+  readonly find: (cache: string) => CacheControl | undefined
+  onClosed(cache: string): void
+}
+
+/** The plugin's side of an open cache. */
+export interface CacheControl extends OriginCache {
+  onInvalidated(items: readonly Invalidation[]): void
+  onGap(reason: CacheGapReason): void
+  /** Passes the invalidations that Redis has missed on to the members, some of which may be new. Returns if there are any. */
+  handOver(): boolean
+  isRedisBehind(): boolean
+  stats(): CacheStats
+  close(): Promise<void>
+}
+
+/** Implements {@link Cache}. */
+export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> {
+  readonly name: string
+  readonly #owner: CacheOwner
+  readonly #ttlMs: number
+  readonly #maxStaleMs: number
+  readonly #loadTimeoutMs: number
+  readonly #codec: Codec<unknown>
+  readonly #redis: RedisLevel | undefined
+  readonly #leases: Leases | undefined
+  readonly #entries: Entries
+  readonly #invalidationTimes: InvalidationTimes
+  /** Each rejects a load in flight, revoked or not. */
+  readonly #running = new Set<(error: unknown) => void>()
+  readonly #counters = {
+    hits: 0,
+    misses: 0,
+    loads: 0,
+    redisHits: 0,
+    clusterHits: 0,
+    revokedLoads: 0,
+    invalidations: 0,
+    gaps: 0,
+  }
+  #isClosed = false
+  /** @internal */
+  readonly control: CacheControl = {
+    name: () => this.name,
+    validAt: (origin) => this.#validAt(origin),
+    onInvalidated: (items) => {
+      const missing = items.filter(({ isInRedis }) => !isInRedis)
+      if (missing.length > 0) void this.#redis?.invalidate(missing, false)
+      this.#apply(items)
+    },
+    onGap: (reason) => {
+      if (reason === 'unconfirmed') void this.#redis?.invalidate(EVERYTHING, false)
+      this.#counters.gaps++
+      this.#drop(EVERYTHING)
+      safely(() => this.emit('gap', { reason }))
+    },
+    handOver: () => {
+      const missed = this.#redis?.missed ?? []
+      if (missed.length > 0 && !this.#owner.hasLeft()) void this.#owner.publish(this.name, missed, false)
+      return missed.length > 0
+    },
+    isRedisBehind: () => (this.#redis?.missed.length ?? 0) > 0,
+    stats: () => ({
+      name: this.name,
+      isConfirmed: this.isConfirmed,
+      ...this.#counters,
+      redisErrors: this.#redis?.errors ?? 0,
+    }),
+    close: () => this.close(),
+  }
+
+  constructor(owner: CacheOwner, name: string, options: CacheOptions) {
+    super()
+    const { store, redis, redisTimeoutMs = 250, coalesce, coalesceTimeoutMs = 5000, codec = 'structured' } = options
+    const { context } = owner
+    this.name = name
+    this.#owner = owner
+    this.#ttlMs = options.ttlMs ?? 3_600_000
+    this.#maxStaleMs = options.maxStaleMs ?? 10_000
+    this.#loadTimeoutMs = options.loadTimeoutMs ?? 30_000
+    this.#codec = resolveCodec(codec)
+    this.#entries = new Entries(store ?? new BoundedMap<string, never>(DEFAULT_ENTRIES))
+    this.#invalidationTimes = new InvalidationTimes(context.host.elapsed())
+    // A member that has joined during a failure of Redis may have read what these invalidations remove.
+    const onRecovered = (items: readonly Item[]): void => {
+      void owner.publish(name, items, true)
+      if (this.#isClosed)
+        owner.find(name)?.onInvalidated(items.map((item) => ({ ...item, cache: name, isInRedis: true })))
+    }
+    this.#redis = redis && new RedisLevel(context, redis, name, redisTimeoutMs, onRecovered)
+    this.#leases = coalesce === 'cluster' ? new Leases(context.host, owner.rings, name, coalesceTimeoutMs) : undefined
+  }
+
+  get isConfirmed(): boolean {
+    return this.#isFresh(Number.NEGATIVE_INFINITY, this.#owner.context.host.elapsed())
+  }
+
+  get(key: string): T | undefined {
+    const entry = this.#read(checkString('a key', key))
+    if (entry !== undefined) return entry.value as T
+    // the calling loader gets the value elsewhere, and the key's invalidation says that it has changed
+    const loadedAt = this.#owner.context.host.elapsed()
+    recordRead({ cache: this.control, key, tags: [], loadedAt, expiresAt: loadedAt + this.#ttlMs })
+    return undefined
+  }
+
+  async wrap<V extends T = T>(key: string, load: CacheLoader<V>, options: WrapOptions = {}): Promise<V> {
+    checkKey('key', key)
+    if (typeof load !== 'function')
+      throw badOption('the second argument of wrap() must be a function that loads the value')
+    checkWrapOptions(options)
+    const { host } = this.#owner.context
+    const { signal } = options
+    if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'the operation was aborted')
+    const entry = this.#read(key)
+    if (entry !== undefined) return entry.value as V
+    const running = this.#entries.loadOf(key)
+    const canShare = running !== undefined && this.#mayServe(running.origin, host.elapsed())
+    const shared = canShare ? running : this.#start(key, load, options)
+    recordRead(shared.origin)
+    const result = shared.result as Promise<V>
+    if (signal === undefined) return result
+    const operation = new Operation(host, signal)
+    return operation.race(result).finally(() => operation.dispose())
+  }
+
+  invalidate(keys: string | readonly string[]): Promise<void> {
+    return this.#invalidate('key', keys)
+  }
+
+  invalidatePrefix(prefix: string): Promise<void> {
+    return this.#invalidate('prefix', [prefix])
+  }
+
+  invalidateTag(tags: string | readonly string[]): Promise<void> {
+    return this.#invalidate('tag', tags)
+  }
+
+  clear(): Promise<void> {
+    return this.#invalidate('all', '')
+  }
+
+  async close(): Promise<void> {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#owner.onClosed(this.name)
+    this.#drop(EVERYTHING)
+    for (const fail of this.#running) fail(this.#closedError())
+    const { context } = this.#owner
+    const isBehind = this.control.handOver()
+    if (isBehind)
+      context.warn({ code: 'ERR_UNCONFIRMED', message: describeRedisBacklog(this.name), peer: `cache ${this.name}` })
+    this.#redis?.close()
+    await this.#leases?.close()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  /** The staleness bound: any invalidation that this node has missed is later than both the load and the watermark. */
+  #isFresh(loadedAt: number, now: number): boolean {
+    return now - Math.max(loadedAt, this.#owner.watermark()) < this.#maxStaleMs && !this.#owner.hasLeft()
+  }
+
+  #mayServe(origin: Origin, now: number): boolean {
+    return this.#isFresh(origin.loadedAt, now) && hasValidDependencies(origin)
+  }
+
+  /** A load that this node does not hold, after an eviction or because another member ran it, is judged by its time. */
+  #validAt(origin: Origin): number | undefined {
+    const { key, tags, loadedAt, expiresAt } = origin
+    const now = this.#owner.now()
+    const isValid =
+      now < expiresAt &&
+      this.#isFresh(loadedAt, now) &&
+      (this.#entries.get(key, now)?.origin === origin ||
+        this.#entries.loadOf(key)?.origin === origin ||
+        this.#invalidationTimes.latest(key, tags) < loadedAt)
+    return isValid ? Math.max(loadedAt, this.#owner.watermark()) : undefined
+  }
+
+  #read(key: string): Loaded | undefined {
+    if (this.#isClosed) throw this.#closedError()
+    const now = this.#owner.now()
+    const entry = this.#entries.get(key, now)
+    const isHit = entry !== undefined && this.#mayServe(entry.origin, now)
+    if (isHit) recordRead(entry.origin)
+    this.#counters[isHit ? 'hits' : 'misses']++
+    return isHit ? entry : undefined
+  }
+
+  #start(key: string, loader: CacheLoader<unknown>, { tags = [], ttlMs = this.#ttlMs }: WrapOptions): Load {
+    const controller = new AbortController()
+    let resolve: (value: unknown) => void = () => {}
+    let reject = resolve
+    const result = new Promise((...settlers) => ([resolve, reject] = settlers))
+    const loadedAt = this.#owner.context.host.elapsed()
+    const origin: Origin = { cache: this.control, key, tags: [...tags], loadedAt, expiresAt: loadedAt + ttlMs }
+    const load: Load = { origin, result }
+    const fail = (error: unknown): void => {
+      this.#running.delete(fail)
+      this.#entries.end(key, load)
+      reject(error)
+      controller.abort(error)
+    }
+    this.#running.add(fail)
+    this.#entries.begin(key, load)
+    const context = {
+      key,
+      get signal() {
+        return controller.signal // Node.js creates it on first use, which takes longer than the rest of a load
+      },
+    }
+    this.#fetch(origin, ttlMs, () => loader(context))
+      .then((loaded) => {
+        origin.expiresAt = origin.loadedAt + ttlMs
+        if (!this.#entries.end(key, load, loaded)) this.#counters.revokedLoads++
+        this.#running.delete(fail)
+        return resolve(loaded.value)
+      })
+      .catch(fail)
+    return load
+  }
+
+  /** Gets a value from Redis, another member or the loader, and completes its origin. */
+  async #fetch(origin: Origin, ttlMs: number, callLoader: () => unknown): Promise<Pick<Loaded, 'value'>> {
+    const { host } = this.#owner.context
+    const { key, tags } = origin
+    const maxAgeMs = Math.min(ttlMs, this.isConfirmed ? ttlMs : this.#maxStaleMs)
+    let stored = this.#redis && (await this.#redis.read(key, tags, maxAgeMs, this.#loadTimeoutMs))
+    const fromRedis = stored && this.#accept(origin, stored, 'redisHits')
+    if (fromRedis !== undefined) return fromRedis
+    if (stored?.bytes !== undefined) stored = await this.#redis?.read(key, tags, 0, this.#loadTimeoutMs) // takes a lease
+    const grant = this.#leases && (await this.#leases.acquire(key, this.#invalidationTimes.latest(key, tags)))
+    const fromMember = grant && this.#accept(origin, grant, 'clusterHits')
+    if (fromMember !== undefined) return fromMember
+    let bytes: Uint8Array | undefined
+    try {
+      if (this.#isClosed) throw this.#closedError()
+      this.#counters.loads++
+      origin.loadedAt = host.elapsed()
+      const value = await trackDependencies(origin, () =>
+        withDeadline(host, this.#loadTimeoutMs, `the loader of "${key}"`, callLoader),
+      )
+      if (this.#redis === undefined && this.#leases === undefined) return { value }
+      bytes = packValue(origin, this.#encode(key, value), this.#owner.find)
+      if (stored !== undefined && bytes !== undefined) this.#redis?.fill(key, stored.version, bytes, ttlMs)
+      return { value }
+    } finally {
+      if (grant?.lease !== undefined) this.#leases?.release(key, grant.lease, bytes)
+    }
+  }
+
+  #encode(key: string, value: unknown): Uint8Array {
+    const bytes = encodeValue(this.#codec, value)
+    if (bytes.length <= MAX_VALUE_BYTES) return bytes
+    throw new HearsayError(
+      'ERR_TOO_LARGE',
+      `the value of "${key}" has ${bytes.length} bytes, but a shared value has at most 8 MiB`,
+    )
+  }
+
+  /** Decodes a value that was loaded elsewhere, `ageMs` before this node asked for it, if it is recent enough. */
+  #accept(
+    origin: Origin,
+    { bytes, ageMs = 0 }: { readonly bytes?: Uint8Array | undefined; readonly ageMs?: number },
+    counter: 'redisHits' | 'clusterHits',
+  ): Pick<Loaded, 'value'> | undefined {
+    const { context } = this.#owner
+    const loadedAt = origin.loadedAt - Math.max(0, ageMs)
+    if (bytes === undefined || !this.#isFresh(loadedAt, context.host.elapsed())) return undefined
+    try {
+      const shared = unpackValue(bytes, loadedAt - ageMs * MAX_CLOCK_DRIFT, this.#owner.find)
+      if (shared === undefined) return undefined
+      const value = this.#codec.decode(shared.value)
+      this.#counters[counter]++
+      origin.loadedAt = loadedAt
+      if (shared.dependencies.length > 0) origin.dependencies = new Set(shared.dependencies)
+      return { value }
+    } catch (error) {
+      const message = `cache "${this.name}" reloads "${origin.key}", whose shared value it cannot decode: ${errorMessage(error)}`
+      context.warn({ code: 'ERR_UNDECODABLE', message })
+      return undefined
+    }
+  }
+
+  async #invalidate(scope: Item['scope'], targets: string | readonly string[]): Promise<void> {
+    const list = (Array.isArray(targets) ? targets : [targets]) as readonly string[]
+    const items = Array.from(list, (target) => ({ scope, target: checkKey(scope, target) }))
+    if (this.#isClosed || this.#owner.hasLeft()) throw this.#closedError()
+    // Redis comes first, so that a member does not drop its entry only to read the old value back.
+    const published = this.#owner.publish(this.name, items, this.#redis?.invalidate(items, true) ?? false)
+    this.#apply(items)
+    await published
+    // Until now, other members' watermarks could pass these invalidations, and vouch for values that lack them.
+    this.#invalidationTimes.record(items, this.#owner.context.host.elapsed())
+  }
+
+  #apply(items: readonly Item[]): void {
+    this.#counters.invalidations += items.length
+    this.#drop(items)
+    if (this.listenerCount('invalidate') === 0) return
+    for (const { scope, target } of items) safely(() => this.emit('invalidate', { scope, target }))
+  }
+
+  #drop(items: readonly Item[]): void {
+    this.#invalidationTimes.record(items, this.#owner.context.host.elapsed())
+    try {
+      this.#entries.invalidate(items)
+    } catch (error) {
+      this.#entries.disown()
+      warnOfCallback(this.#owner.context, 'store', error)
+    }
+  }
+
+  #closedError(): HearsayError {
+    return new HearsayError('ERR_CLOSED', `cache "${this.name}" is closed, or its node is leaving`)
+  }
+}
+
+/** Returns the message for a cache that stops while it has invalidations for Redis. */
+export function describeRedisBacklog(name: string): string {
+  return `Redis has missed invalidations of cache "${name}": unless another member still has them, call clear() when Redis is back`
+}

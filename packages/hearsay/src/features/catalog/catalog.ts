@@ -1,0 +1,330 @@
+import { sameBytes } from '../../base/bytes.ts'
+import { badOption, checkString, HearsayError } from '../../base/errors.ts'
+import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
+import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import type { MountedProtocol } from '../../node/plugin.ts'
+import type { CatalogGossip } from './protocol/catalog-gossip.ts'
+import { entryBytes, type OwnerState } from './protocol/owner-state.ts'
+import { type CatalogEvent, MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './protocol/protocol.ts'
+import type { Context } from '../../plugin-api/context.ts'
+import { Operation } from '../../plugin-api/pending-operations.ts'
+import { restartIntent } from '../../plugin-api/restart-intent.ts'
+import type {
+  Catalog,
+  CatalogView,
+  DiscoverOptions,
+  ExternalNode,
+  HealthStatus,
+  InstanceQuery,
+  NodeUpdate,
+  ServiceInstance,
+  ServiceRegistration,
+  WatchOptions,
+} from './api.ts'
+import { type CatalogRecord, decodeRecord, encodeRecord, keyOf, type RestartPolicy } from './entries.ts'
+import type { Listing } from './listing.ts'
+import { checkIdentifier, toNode, toService } from './records.ts'
+import { checkQuery, selectInstances } from './select.ts'
+import { Watches } from './watches.ts'
+
+/** How long a restarting node stays up, so that its announcement arrives before the news that it has left. */
+const ANNOUNCEMENT_MS = 300
+
+/** Implements `node.catalog`. */
+export class NodeCatalog implements Catalog {
+  readonly view: CatalogView
+  /** @internal See {@link loadLocalNodes}. */
+  localNodeLoader: ((isInUse: boolean) => Promise<unknown> | undefined) | undefined
+  /** @internal See {@link onReturn}. */
+  onReturn: (() => void) | undefined
+  /** @internal See {@link withReservedRoom}. */
+  isRoomReserved = false
+  readonly #context: Context
+  readonly #layer: CatalogGossip
+  readonly #listing: Listing
+  readonly #policy: Pick<RestartPolicy, 'graceMs' | 'bootId'>
+  readonly #rtt: (a: string, b?: string) => number | undefined
+  readonly #watches: Watches
+  /** The calls of {@link ready} that are waiting, each with the function that resolves it. */
+  readonly #waiting = new Map<Operation, () => void>()
+  /** The version of this node's entries before it announced a restart. */
+  #announcedAfter: number | undefined
+  readonly #restart: { isAnnounced: boolean }
+  #hasLocalNodes = false
+  #isLoading = false
+  #isLeaving = false
+
+  constructor(
+    context: Context,
+    mounted: MountedProtocol<CatalogGossip, CatalogEvent>,
+    listing: Listing,
+    policy: Pick<RestartPolicy, 'graceMs' | 'bootId'>,
+    rtt: (a: string, b?: string) => number | undefined,
+  ) {
+    this.view = listing.table
+    this.#context = context
+    this.#layer = mounted.layer
+    this.#listing = listing
+    this.#policy = policy
+    this.#rtt = rtt
+    this.#restart = context.use(restartIntent())
+    const ready = new Promise<void>((resolve) => {
+      const onLoaded = (): void => {
+        this.#isLoading = false
+        resolve()
+        for (const wake of this.#waiting.values()) wake()
+      }
+      mounted.on('ready', () => {
+        const loading = this.localNodeLoader?.(listing.hasLocalNodes)
+        this.#isLoading = true
+        if (loading === undefined) onLoaded()
+        else void loading.then(onLoaded, onLoaded)
+      })
+    })
+    this.#watches = new Watches(this.view, ready)
+    context.hook('start', () => {
+      this.#writePolicy()
+      this.updateNode({})
+    })
+    context.membership.serf.on('join', () => {
+      if (this.onReturn === undefined || context.membership.swim.layer.wasAbsent !== true) return
+      context.host.afterCallback(this.onReturn)
+      this.onReturn = undefined
+    })
+    context.hook('leave', () => this.#leave())
+    context.hook('close', () => {
+      this.#watches.close()
+      for (const operation of this.#waiting.keys())
+        operation.fail(new HearsayError('ERR_CLOSED', 'the node was closed'))
+    })
+  }
+
+  get isReady(): boolean {
+    return this.#layer.isReady && !this.#isLoading
+  }
+
+  /** @internal */
+  get own(): OwnerState {
+    return this.#layer.own
+  }
+
+  register(registration: ServiceRegistration): void {
+    this.#write([{ kind: 'service', node: this.#context.node.name, service: toService(registration) }])
+  }
+
+  deregister(id: string): boolean {
+    const key = keyOf(this.#context.node.name, checkIdentifier('a service id', id))
+    this.#context.assertOpen()
+    return this.#delete([key])
+  }
+
+  setStatus(id: string, status: HealthStatus, output = ''): void {
+    const record = this.#own(keyOf(this.#context.node.name, checkIdentifier('a service id', id)))
+    this.#assertAccepting()
+    if (record?.kind !== 'service')
+      throw new HearsayError('ERR_NO_SUCH_SERVICE', `this node has no service with the id "${id}": register it first`)
+    const checks = [...record.service.checks]
+    const found = checks.findIndex((check) => check.id === `service:${id}`)
+    const unchanged = { id: `service:${id}`, name: `Service '${record.service.name}' check`, notes: '', type: '' }
+    checks[found < 0 ? checks.length : found] = { ...(checks[found] ?? unchanged), status, output }
+    this.register({ ...record.service, checks })
+  }
+
+  updateNode(update: NodeUpdate): void {
+    const object = ['object'] as const
+    checkOptionTypes(update, {
+      id: ['string'],
+      address: ['string'],
+      meta: object,
+      taggedAddresses: object,
+      checks: ['array'],
+    })
+    const { node } = this.#context
+    const record = this.#own(keyOf(node.name))
+    const current = record?.kind === 'node' ? record.node : { address: node.member(node.name)?.host ?? node.address }
+    const changes = Object.entries(update).filter(([, value]) => value !== undefined)
+    this.#write([{ kind: 'node', node: toNode({ ...current, ...Object.fromEntries(changes), name: node.name }) }])
+  }
+
+  registerNode(external: ExternalNode, options: { readonly gossip?: boolean | undefined } = {}): void {
+    checkOptionTypes(options, { gossip: ['boolean'] })
+    const { services: registrations = [], ...description } = { ...external }
+    if (!Array.isArray(registrations)) throw badOption('option "services" must be an array')
+    const node = toNode(description)
+    checkIdentifier('a node name', node.name)
+    const services = Array.from(registrations as readonly ServiceRegistration[], toService)
+    if (node.name === this.#context.node.name) throw badOption(`"${node.name}" is this node: use register() instead`)
+    const kept = new Set(services.map(({ id }) => keyOf(node.name, id)))
+    if (kept.size < services.length) throw badOption(`two services of "${node.name}" have the same id`)
+    if (options.gossip === false) {
+      this.#context.assertOpen()
+      this.#listing.setLocal(node.name, { node, services })
+      this.#delete(this.#keysOf(node.name))
+      this.#hasLocalNodes = true
+      if (!this.#isLeaving) this.#writePolicy()
+      return
+    }
+    const records = services.map((service) => ({ kind: 'service', node: node.name, service }) as const)
+    const removed = this.#keysOf(node.name).filter((key) => key !== keyOf(node.name) && !kept.has(key))
+    this.#write([{ kind: 'node', node }, ...records], removed)
+    this.#listing.setLocal(node.name, undefined)
+  }
+
+  deregisterNode(name: string): boolean {
+    checkIdentifier('a node name', name)
+    this.#context.assertOpen()
+    if (name === this.#context.node.name) return false
+    return this.#listing.setLocal(name, undefined) || this.#delete(this.#keysOf(name))
+  }
+
+  announceRestart(options: { readonly keepServices?: boolean | undefined } = {}): void {
+    checkOptionTypes(options, { keepServices: ['boolean'] })
+    this.#context.assertOpen()
+    this.#restart.isAnnounced = true
+    const isKept = options.keepServices !== false && this.#policy.graceMs > 0
+    if (this.#isLeaving) return
+    this.#announcedAfter = isKept ? (this.#announcedAfter ?? this.#layer.own.version) : undefined
+    this.#writePolicy()
+  }
+
+  async ready(options: Pick<DiscoverOptions, 'timeoutMs' | 'signal'> = {}): Promise<void> {
+    checkOptionTypes(options, { timeoutMs: ['number'], signal: ['object'] })
+    const { timeoutMs = 10_000, signal } = options
+    checkDelay('timeoutMs', timeoutMs)
+    this.#context.assertOpen()
+    if (this.isReady && signal?.aborted !== true) return
+    const operation = new Operation(this.#context.host, signal)
+    const advice = this.#isLoading ? 'the external nodes have not arrived' : 'check that this node can join its cluster'
+    const message = `the catalog was not ready within ${timeoutMs} ms: ${advice}`
+    operation.setIdleTimeout(timeoutMs, new HearsayError('ERR_TIMEOUT', message))
+    try {
+      operation.throwIfFailed()
+      await operation.race(new Promise<void>((resolve) => this.#waiting.set(operation, resolve)))
+    } finally {
+      operation.dispose()
+      this.#waiting.delete(operation)
+    }
+  }
+
+  async discover(name: string, options: DiscoverOptions = {}): Promise<readonly ServiceInstance[]> {
+    checkString('a service name', name)
+    checkQuery(options, { timeoutMs: ['number'], signal: ['object'] })
+    await this.ready({ timeoutMs: options.timeoutMs, signal: options.signal })
+    return this.#select(name, options)
+  }
+
+  watch(name: string, options: WatchOptions = {}): AsyncIterableIterator<readonly ServiceInstance[]> {
+    checkString('a service name', name)
+    checkQuery(options, { signal: ['object'] })
+    this.#context.assertOpen()
+    const query = { ...options, tags: [...(options.tags ?? [])] }
+    return this.#watches.open(name, () => this.#select(name, query), options.signal)
+  }
+
+  #writePolicy(): void {
+    const [isAnnounced, hasLocalNodes] = [this.#announcedAfter !== undefined, this.#hasLocalNodes]
+    const record = { kind: 'restart', ...this.#policy, isAnnounced, hasLocalNodes } as const
+    withReservedRoom(this, () => this.#write([record]))
+  }
+
+  #select(name: string, query: InstanceQuery): readonly ServiceInstance[] {
+    return selectInstances(this.view.instances(name), query, this.#rtt)
+  }
+
+  #own(key: string): CatalogRecord | undefined {
+    const value = this.#layer.own.entries.get(key)?.value
+    return value && decodeRecord(key, decodeUtf8(value))
+  }
+
+  #keysOf(node: string): string[] {
+    const prefix = keyOf(node)
+    return [...this.#layer.own.entries.keys()].filter((key) => key.startsWith(prefix))
+  }
+
+  #assertAccepting(): void {
+    this.#context.assertOpen()
+    if (this.#isLeaving) throw new HearsayError('ERR_CLOSED', 'cannot change the catalog, because the node is leaving')
+  }
+
+  /** Writes all records and deletes all keys, or changes nothing. */
+  #write(records: readonly CatalogRecord[], removed: readonly string[] = []): void {
+    this.#assertAccepting()
+    const { own } = this.#layer
+    const sizeOf = (key: string): number => own.entries.get(key)?.value?.length ?? 0
+    let bytes = removed.reduce((sum, key) => sum - sizeOf(key), own.bytes)
+    const changes = records.map(encodeRecord).flatMap(([key, json]) => {
+      const [value, old] = [encodeUtf8(json), own.entries.get(key)]
+      if (value.length > MAX_ENTRY_BYTES)
+        throw tooLarge(`"${key.trim().replace('\n', '/')}"`, value.length, MAX_ENTRY_BYTES)
+      if (old?.value !== undefined && sameBytes(old.value, value)) return []
+      bytes += entryBytes({ key, value }) - (old === undefined ? 0 : entryBytes(old))
+      return [{ key, value }]
+    })
+    // A new instance must leave room for the checks of the existing ones to change.
+    const isNew = changes.some(({ key }) => sizeOf(key) === 0)
+    if (!this.isRoomReserved && bytes > (isNew ? 1 : 1.5) * MAX_STATE_BYTES)
+      throw tooLarge('this node’s entries', bytes, MAX_STATE_BYTES)
+    this.#delete(removed)
+    this.#context.run(() => {
+      for (const { key, value } of changes) this.#layer.write(key, value)
+    })
+    if (changes.length > 0) this.#listing.invalidate(this.#context.node.name)
+  }
+
+  #delete(keys: readonly string[]): boolean {
+    const present = keys.filter((key) => this.#layer.own.entries.get(key)?.value !== undefined)
+    if (present.length === 0) return false
+    this.#context.run(() => {
+      for (const key of present) this.#layer.write(key, undefined)
+    })
+    this.#listing.invalidate(this.#context.node.name)
+    return true
+  }
+
+  /** A departure takes the instances out of service at once, because the rest of the leave can take seconds. */
+  async #leave(): Promise<void> {
+    const { host, node } = this.#context
+    const since = this.#announcedAfter ?? this.#layer.own.version
+    if (this.#announcedAfter === undefined) {
+      this.#isLeaving = true
+      this.#delete([...this.#layer.own.entries.keys()].filter((key) => key !== keyOf(node.name)))
+    }
+    this.#context.run(() => this.#layer.pushReliably(since))
+    if (this.#announcedAfter !== undefined && this.#context.membership.swim.layer.liveCount > 1)
+      await new Promise<void>((resolve) => host.schedule(ANNOUNCEMENT_MS, resolve))
+  }
+}
+
+/** Returns the entries that a node gossips, for a copy in a strong store. */
+export function ownEntries(catalog: Catalog): Readonly<Pick<OwnerState, 'version' | 'entries'>> {
+  return (catalog as NodeCatalog).own
+}
+
+/** Exempts changes from the limit on all of a node's entries. The caller must keep its own within 1.5 times that limit. */
+export function withReservedRoom(catalog: Catalog, change: () => void): void {
+  const target = catalog as NodeCatalog
+  target.isRoomReserved = true
+  try {
+    change()
+  } finally {
+    target.isRoomReserved = false
+  }
+}
+
+/**
+ * Delays the catalog's readiness until the nodes that are listed with `gossip: false` are loaded.
+ * @param load - Called when the first copy has arrived, with whether any member lists such nodes. It must settle when the node closes.
+ */
+export function loadLocalNodes(catalog: Catalog, load: NodeCatalog['localNodeLoader']): void {
+  ;(catalog as NodeCatalog).localNodeLoader = load
+}
+
+/** Calls `action` before this node's entries spread, if the cluster that it joins has declared it failed or does not know it. */
+export function onReturn(catalog: Catalog, action: () => void): void {
+  ;(catalog as NodeCatalog).onReturn = action
+}
+
+function tooLarge(what: string, bytes: number, maxBytes: number): HearsayError {
+  const message = `${what} would take ${bytes} bytes in the catalog, but the limit is ${maxBytes}: use fewer or shorter tags, meta values and check outputs`
+  return new HearsayError('ERR_TOO_LARGE', message)
+}

@@ -1,0 +1,291 @@
+import { decodeUtf8 } from '../../base/utf8.ts'
+import type { OwnerState } from './protocol/owner-state.ts'
+import type { Entry } from './protocol/protocol.ts'
+import type { Context } from '../../plugin-api/context.ts'
+import type { HealthCheck, NodeDescription, Service } from './api.ts'
+import { type CatalogRecord, decodeRecord, keyOf, type RestartPolicy } from './entries.ts'
+import { worstStatus } from './records.ts'
+import { CatalogTable } from './table.ts'
+
+const ALIVE: HealthCheck = Object.freeze({
+  id: 'serfHealth',
+  name: 'Serf Health Status',
+  status: 'passing',
+  output: 'Agent alive and reachable',
+  notes: '',
+  type: '',
+})
+const FAILED: HealthCheck = Object.freeze({ ...ALIVE, status: 'critical', output: 'Agent not live or unreachable' })
+const NOT_REGISTERED: HealthCheck = Object.freeze({
+  ...FAILED,
+  id: '_restart',
+  name: 'Restart',
+  output: 'The node was critical before it restarted, and has not registered this instance again',
+})
+
+/** The last known entries of a member. It outlives the member's state in the protocol. */
+interface Owner {
+  readonly instance: number
+  version: number
+  readonly records: Map<string, CatalogRecord>
+  /** The records of earlier instances that this one has not written again. */
+  readonly inherited: Map<string, Inherited>
+  readonly restart: RestartPolicy
+  isFailed: boolean
+  /** Set when the instance is gone, and its successor's state is awaited. */
+  expiresAt: number | undefined
+}
+
+interface Inherited {
+  readonly record: CatalogRecord
+  readonly expiresAt: number
+  /** Whether an instance has failed since it wrote the record. */
+  readonly isFailed: boolean
+  /** The description that the record's node had before the restart. */
+  readonly node: NodeDescription
+}
+
+/** One owner's description of a node. Several members can describe the same external node. */
+interface Claim {
+  readonly node: NodeDescription
+  /** By id. */
+  readonly services: Map<string, Service>
+  /** The lowest rank is listed. */
+  readonly rank: number
+}
+
+const RANKS = { member: 0, local: 1, external: 2, failedExternal: 3 } as const
+/** The owner of the nodes that only this node lists. No member has this name. */
+const LOCAL = ''
+
+/** Decides what the catalog lists, from each member's entries and its status in the member list. */
+export class Listing {
+  readonly table: CatalogTable
+  readonly #context: Context
+  readonly #stateOf: (member: string) => OwnerState | undefined
+  readonly #owners = new Map<string, Owner>()
+  /** By node name, and then by owner. */
+  readonly #claims = new Map<string, Map<string, Claim>>()
+  readonly #claimedBy = new Map<string, readonly string[]>()
+  readonly #decoded = new WeakMap<Entry, CatalogRecord | null>()
+  readonly #changedOwners = new Set<string>()
+  /** The names that no external node may have. They are in lowercase, because DNS ignores case. */
+  readonly #reserved = new Set<string>()
+
+  constructor(context: Context, datacenter: string, stateOf: (member: string) => OwnerState | undefined) {
+    this.#context = context
+    this.#stateOf = stateOf
+    this.table = new CatalogTable(
+      datacenter,
+      () => context.host.wallClock(),
+      () => this.#flush(),
+    )
+  }
+
+  /** The names of the members whose earlier instance is still listed, in whole or in part. */
+  get restarting(): string[] {
+    const isRestarting = (owner: Owner): boolean => owner.expiresAt !== undefined || owner.inherited.size > 0
+    return [...this.#owners].flatMap(([name, owner]) => (isRestarting(owner) ? [name] : []))
+  }
+
+  /** Whether any member lists nodes that it does not gossip. */
+  get hasLocalNodes(): boolean {
+    this.#flush()
+    return [...this.#owners.values()].some(({ restart }) => restart.hasLocalNodes)
+  }
+
+  /** Call when a member's state or status has changed. A burst of changes is processed once. */
+  invalidate(member: string): void {
+    if (this.#changedOwners.size === 0) this.#context.host.afterCallback(() => this.#flush())
+    this.#changedOwners.add(member)
+  }
+
+  /** Sets or removes a node that only this node lists, and returns whether it was listed. */
+  setLocal(name: string, listed: { node: NodeDescription; services: readonly Service[] } | undefined): boolean {
+    this.#flush() // a gossiped description may be about to replace the local one
+    const wasListed = this.#claims.get(name)?.has(LOCAL) === true
+    const services = new Map(listed?.services.map((service) => [service.id, service]))
+    this.#claim(name, LOCAL, listed && { node: listed.node, services, rank: RANKS.local })
+    return wasListed
+  }
+
+  /** Hides the external nodes that other members register under a member's name, or shows them again. */
+  reserveName(member: string, isReserved: boolean): void {
+    const reserved = member.toLowerCase()
+    if (isReserved) this.#reserved.add(reserved)
+    else this.#reserved.delete(reserved)
+    for (const [name, claims] of this.#claims)
+      if (name.toLowerCase() === reserved) this.#claim(name, LOCAL, claims.get(LOCAL))
+  }
+
+  #flush(): void {
+    if (this.#changedOwners.size === 0) return
+    const members = [...this.#changedOwners]
+    this.#changedOwners.clear()
+    this.table.batch(() => {
+      for (const member of members) if (!this.#patch(member)) this.#list(member, this.#update(member))
+    })
+  }
+
+  /** Lists only the changed services of a live member, or returns false if anything else has changed. */
+  #patch(member: string): boolean {
+    const [state, owner] = [this.#stateOf(member), this.#owners.get(member)]
+    if (state === undefined || state.owner !== owner?.instance || state.version <= owner.version) return false
+    if (owner.isFailed || owner.expiresAt !== undefined || state.floor > owner.version) return false
+    if (this.#context.node.member(member) === undefined) return false
+    const changes: Entry[] = []
+    for (const entry of state.entries.values()) if (entry.version > owner.version) changes.push(entry)
+    if (changes.some(({ key }) => !/^[^\n]+\n[^\n]+$/.test(key))) return false
+    owner.version = state.version
+    for (const entry of changes) {
+      const [node = '', id = ''] = entry.key.split('\n')
+      const record = this.#decode(member, entry)
+      const claim = this.#claims.get(node)?.get(member)
+      owner.inherited.delete(entry.key)
+      if (record?.kind === 'service') {
+        owner.records.set(entry.key, record)
+        claim?.services.set(id, record.service)
+      } else {
+        owner.records.delete(entry.key)
+        claim?.services.delete(id)
+      }
+      if (claim !== undefined && claim === this.#bestClaim(node))
+        this.table.setService(node, id, claim.services.get(id))
+    }
+    return true
+  }
+
+  /** Returns what to list for a member now. */
+  #update(name: string): Owner | undefined {
+    const member = this.#context.node.member(name)
+    const [state, owner] = [this.#stateOf(name), this.#owners.get(name)]
+    const { trust } = this.#context
+    if (member === undefined || trust?.isRevoked(trust.publicKeyOf(name) ?? '') === true) return undefined
+    // A member that returns from a failure is fetched again, perhaps from a node that is behind this one.
+    const isOutdated = state?.owner === owner?.instance && (state?.version ?? 0) < (owner?.version ?? 0)
+    if (state !== undefined && !isOutdated) return this.#read(name, state, owner)
+    if (owner === undefined) return undefined
+    const isSameInstance = Number.parseInt(member.instance ?? '', 16) === owner.instance
+    if (member.status === 'left' && (owner.isFailed || !owner.restart.isAnnounced)) return undefined
+    if (member.status === 'failed') {
+      owner.isFailed = true
+      owner.expiresAt = undefined
+    } else if (member.status === 'left' || !isSameInstance) owner.expiresAt ??= this.#deadline(name, owner)
+    return (owner.expiresAt ?? Number.POSITIVE_INFINITY) > this.#context.host.now() ? owner : undefined
+  }
+
+  #read(name: string, { owner: instance, version, entries }: OwnerState, previous: Owner | undefined): Owner {
+    const inherited: Owner['inherited'] = previous?.inherited ?? new Map()
+    if (previous !== undefined && previous.instance !== instance) {
+      const expiresAt = previous.expiresAt ?? this.#deadline(name, previous)
+      for (const [key, record] of previous.records) {
+        const host = record.kind === 'service' ? previous.records.get(keyOf(record.node)) : record
+        if (host?.kind === 'node') inherited.set(key, { record, expiresAt, isFailed: false, node: host.node })
+      }
+      if (previous.isFailed) for (const [key, old] of inherited) inherited.set(key, { ...old, isFailed: true })
+    }
+    const records = new Map<string, CatalogRecord>()
+    let restart: RestartPolicy = { graceMs: 0, isAnnounced: false }
+    for (const entry of entries.values()) {
+      inherited.delete(entry.key)
+      const record = this.#decode(name, entry)
+      if (record?.kind === 'restart') restart = record
+      else if (record !== null) records.set(entry.key, record)
+    }
+    if (restart.graceMs === 0) inherited.clear()
+    if (restart.bootId !== undefined && restart.bootId !== (previous?.restart.bootId ?? restart.bootId))
+      for (const key of inherited.keys()) if (key.startsWith(keyOf(name))) inherited.delete(key)
+    return { instance, version, records, inherited, restart, isFailed: false, expiresAt: undefined }
+  }
+
+  #deadline(name: string, { restart: { graceMs } }: Owner): number {
+    const { host } = this.#context
+    const deadline = host.now() + graceMs
+    const expire = (): void => {
+      // Timers count a pause of the process, and `now()` does not.
+      if (host.now() < deadline) return void host.schedule(Math.ceil(deadline - host.now()), expire)
+      this.table.batch(() => this.#list(name, this.#update(name)))
+    }
+    host.schedule(graceMs, expire)
+    return deadline
+  }
+
+  #decode(member: string, entry: Entry): CatalogRecord | null {
+    let record = this.#decoded.get(entry)
+    if (record !== undefined) return record
+    try {
+      record = entry.value === undefined ? null : decodeRecord(entry.key, decodeUtf8(entry.value))
+    } catch (cause) {
+      const message = `ignored an invalid catalog entry of ${member}: check that it runs a compatible version`
+      this.#context.warn({ code: 'ERR_UNDECODABLE', message, peer: member, cause })
+      record = null
+    }
+    this.#decoded.set(entry, record)
+    return record
+  }
+
+  #list(member: string, owner: Owner | undefined): void {
+    const claims = owner === undefined ? new Map<string, Claim>() : this.#claimsOf(member, owner)
+    for (const name of this.#claimedBy.get(member) ?? []) if (!claims.has(name)) this.#claim(name, member, undefined)
+    for (const [name, claim] of claims) this.#claim(name, member, claim)
+    if (owner === undefined) {
+      this.#owners.delete(member)
+      this.#claimedBy.delete(member)
+    } else {
+      this.#owners.set(member, owner)
+      this.#claimedBy.set(member, [...claims.keys()])
+    }
+  }
+
+  #claimsOf(member: string, { records, inherited, isFailed }: Owner): Map<string, Claim> {
+    for (const [key, { expiresAt }] of inherited) if (expiresAt <= this.#context.host.now()) inherited.delete(key)
+    const claims = new Map<string, Claim>()
+    const addNode = (node: NodeDescription, hasFailed: boolean): void => {
+      const rank = node.name === member ? RANKS.member : hasFailed ? RANKS.failedExternal : RANKS.external
+      const checks = withSerfHealth(node.checks, hasFailed)
+      claims.set(node.name, { node: { ...node, checks }, services: new Map(), rank })
+    }
+    for (const record of records.values()) if (record.kind === 'node') addNode(record.node, isFailed)
+    for (const old of inherited.values()) if (old.record.kind === 'node') addNode(old.node, isFailed || old.isFailed)
+    for (const record of records.values())
+      if (record.kind === 'service') claims.get(record.node)?.services.set(record.service.id, record.service)
+    for (const old of inherited.values()) {
+      const claim = claims.get(old.node.name)
+      if (old.record.kind === 'service')
+        claim?.services.set(old.record.service.id, asBefore(old.record.service, old, claim.node))
+    }
+    return claims
+  }
+
+  #claim(name: string, owner: string, claim: Claim | undefined): void {
+    const claims = this.#claims.get(name) ?? new Map<string, Claim>()
+    if (claim === undefined) claims.delete(owner)
+    else claims.set(owner, claim)
+    if (claims.size === 0) this.#claims.delete(name)
+    else this.#claims.set(name, claims)
+    const best = this.#bestClaim(name)
+    if (best === undefined) this.table.delete(name)
+    else this.table.set(best.node, best.services.values())
+  }
+
+  #bestClaim(name: string): Claim | undefined {
+    const claims = [...(this.#claims.get(name) ?? [])]
+    const best = claims.sort(([a, x], [b, y]) => x.rank - y.rank || (a < b ? -1 : 1))[0]?.[1]
+    return best !== undefined && best.rank >= RANKS.external && this.#reserved.has(name.toLowerCase())
+      ? undefined
+      : best
+  }
+}
+
+/** Returns a node's checks, with the one that reports whether its member has failed. */
+export function withSerfHealth(checks: readonly HealthCheck[], isFailed: boolean): readonly HealthCheck[] {
+  return Object.freeze([isFailed ? FAILED : ALIVE, ...checks.filter(({ id }) => id !== ALIVE.id)])
+}
+
+/** An inherited instance neither moves to its node's new address, nor recovers with its node. */
+function asBefore(service: Service, { node, isFailed }: Inherited, current: NodeDescription): Service {
+  const address = service.address || (node.address === current.address ? '' : node.address)
+  if (!isFailed && worstStatus(node.checks) !== 'critical') return { ...service, address }
+  const others = service.checks.filter(({ id }) => id !== NOT_REGISTERED.id)
+  return { ...service, address, checks: Object.freeze([...others, NOT_REGISTERED]) }
+}

@@ -1,0 +1,80 @@
+import { HearsayError } from '../../base/errors.ts'
+import type { Plugin } from '../../node/plugin.ts'
+import type { Crdt, CrdtState } from './protocol/types/crdt.ts'
+import { CrdtRegistry } from './crdt-registry.ts'
+import type { CrdtOptions, DurableCrdtOptions, ReplicatedValue } from './replicated-value.ts'
+
+export { type CrdtOptions, type DurableCrdtOptions, ReplicatedValue } from './replicated-value.ts'
+export type { CrdtState, ReplicaContext } from './protocol/types/crdt.ts'
+
+/** The method that {@link crdt} adds to a node. */
+export interface CrdtApi {
+  /**
+   * Opens a CRDT that is also kept in a folder, so that it survives a restart of all nodes. Resolves once the folder has
+   * been read. Updates reach the disk within milliseconds; `flush()` waits for that. Needs the `lmdb` package.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the folder holds other data; `ERR_CORRUPT` if it is damaged;
+   *   `ERR_UNSUPPORTED` if it has a newer format; `ERR_BUSY` if it is in use; `ERR_FILE`; `ERR_DISK_FULL`;
+   *   `ERR_MISSING_DEPENDENCY`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const flags = await node.crdt('flags', LwwMap, { durable: './data/flags' })
+   * flags.value.set('dark-mode', true)
+   * await flags.flush()
+   */
+  crdt<S extends CrdtState<S>, Api>(
+    name: string,
+    type: Crdt<S, Api>,
+    options: DurableCrdtOptions,
+  ): Promise<ReplicatedValue<Api>>
+  /**
+   * Opens a conflict-free replicated data type (CRDT). Any node can update it without coordination, and all replicas
+   * converge. The value is kept in memory for as long as at least one node has it open.
+   *
+   * @param name - 1 to 128 bytes of UTF-8.
+   * @param type - The CRDT class, such as `GCounter`, `OrSet` or `LwwMap`. It must be the same on every node.
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if broadcasts are disabled; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const flags = node.crdt('flags', LwwMap)
+   * flags.value.set('dark-mode', true)
+   */
+  crdt<S extends CrdtState<S>, Api>(name: string, type: Crdt<S, Api>, options?: CrdtOptions): ReplicatedValue<Api>
+}
+
+/**
+ * Adds conflict-free replicated data types (CRDTs). It is a default plugin.
+ *
+ * @param isEnabled - False on a node without broadcasts, which stays out of the overlay that carries changes.
+ * @example
+ * function setup(context: PluginContext): void {
+ *   context.use(crdt()).crdt('starts', GCounter).value.add(1)
+ * }
+ */
+export function crdt(isEnabled = true): Plugin<CrdtApi> {
+  if (!isEnabled) return { name: 'crdt', setup: () => ({ crdt: unsupported }) }
+  return {
+    name: 'crdt',
+    setup(context) {
+      const registry = new CrdtRegistry(context)
+      context.hook('start', () => void context.node.ready.then(() => registry.onJoined()))
+      context.hook('drain', (drain) => registry.drain(drain))
+      context.hook('closing', () => registry.abort())
+      context.hook('close', () => registry.released())
+      context.diagnose(() => registry.findings())
+      const open = <S extends CrdtState<S>>(
+        name: string,
+        type: Crdt<S, unknown>,
+        options: CrdtOptions = {},
+      ): unknown =>
+        isDurable(options) ? registry.openDurable(name, type, options) : registry.open(name, type, options)
+      return { crdt: open as CrdtApi['crdt'] }
+    },
+  }
+}
+
+function isDurable(options: Partial<DurableCrdtOptions> | null): options is DurableCrdtOptions {
+  return typeof options?.durable === 'string'
+}
+
+function unsupported(): never {
+  throw new HearsayError('ERR_UNSUPPORTED', 'CRDTs need broadcasts: create the node with broadcasts: true')
+}

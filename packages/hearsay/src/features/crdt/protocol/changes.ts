@@ -1,0 +1,88 @@
+import type { Signatures } from '../../../core/signatures.ts'
+import { DecodeError } from '../../../base/encoding/decode-error.ts'
+import { ByteReader } from '../../../base/encoding/byte-reader.ts'
+import { ByteWriter } from '../../../base/encoding/byte-writer.ts'
+import { PieceError, verifyPieces } from './pieces.ts'
+
+/** A delta of a named CRDT, as it is broadcast. */
+export interface Change {
+  readonly name: string
+  readonly kind: string
+  /** The encoded delta state. */
+  readonly delta: Uint8Array
+}
+
+/** Maximum bytes of deltas per broadcast, so that the broadcast fits in one packet on a connection. */
+export const MAX_CHANGE_BYTES = 49_152
+/** The first byte of a delta broadcast, which identifies its format. */
+const BROADCAST_TYPE = 2
+
+/** Packs deltas into broadcasts in order. A delta too large for one broadcast is skipped and left to anti-entropy. */
+export function encodeChanges(changes: readonly Change[]): Uint8Array[] {
+  const batches: Change[][] = []
+  let remaining = 0
+  for (const change of changes) {
+    const size = change.delta.length + OVERHEAD
+    if (size > MAX_CHANGE_BYTES) continue
+    if (size > remaining) {
+      batches.push([])
+      remaining = MAX_CHANGE_BYTES
+    }
+    batches.at(-1)?.push(change)
+    remaining -= size
+  }
+  return batches.map(encodeBatch)
+}
+
+/** Returns the deltas in a broadcast, or undefined if it is another kind of broadcast or is malformed. */
+export function decodeChanges(payload: Uint8Array): Change[] | undefined {
+  if (payload[0] !== BROADCAST_TYPE) return undefined
+  try {
+    return readBatch(new ByteReader(payload.subarray(1)))
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined
+    throw error
+  }
+}
+
+/** Returns whether a broadcast's signatures are valid and trusted, so that it may be forwarded. Reports a forgery. */
+export function verifyChanges(signatures: Signatures, sender: string | undefined, payload: Uint8Array): boolean {
+  try {
+    let room = MAX_CHANGE_BYTES / (OVERHEAD + MIN_PIECE_BYTES)
+    for (const { name, kind, delta } of readBatch(new ByteReader(payload.subarray(1))))
+      for (const _ of verifyPieces({ signatures, name, kind }, delta))
+        if (--room < 0) throw new DecodeError('a broadcast has too many pieces', 0)
+    return true
+  } catch (error) {
+    if (!(error instanceof PieceError || error instanceof DecodeError)) throw error
+    if (error instanceof DecodeError || error.isForgery) signatures.reportForgery(sender, 'CRDT update')
+    return false
+  }
+}
+
+/** Bytes reserved for the name and kind of each delta. */
+const OVERHEAD = 200
+/** A signature alone is larger. */
+const MIN_PIECE_BYTES = 100
+
+function encodeBatch(changes: readonly Change[]): Uint8Array {
+  const writer = new ByteWriter()
+  writer.byte(BROADCAST_TYPE)
+  writer.integer(changes.length)
+  for (const { name, kind, delta } of changes) {
+    writer.text(name)
+    writer.text(kind)
+    writer.bytes(delta)
+  }
+  return writer.toBytes()
+}
+
+function readBatch(reader: ByteReader): Change[] {
+  const changes: Change[] = []
+  for (let left = reader.count('changes'); left > 0; left--) {
+    const [name, kind] = [reader.text('the name of a value'), reader.text('the kind of a value')]
+    changes.push({ name, kind, delta: reader.bytes('a change') })
+  }
+  reader.end()
+  return changes
+}

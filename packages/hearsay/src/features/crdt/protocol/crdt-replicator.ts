@@ -1,0 +1,224 @@
+import { toHex } from '../../../base/hex.ts'
+import type { Env, PeerId } from '../../../core/env.ts'
+import type { ConnectionLostEvent, LayerEvent, UndeliverableEvent } from '../../../core/event.ts'
+import type { Layer } from '../../../core/layer.ts'
+import type { DeliveredEvent, MemberGoneEvent, MemberJoinedEvent, PeersFoundEvent } from '../../../core/ports.ts'
+import type { Steps } from '../../../core/steps.ts'
+import type { HybridClock } from '../../../replication/clocks/hybrid-clock.ts'
+import type { Crdt, CrdtState } from './types/crdt.ts'
+import type { CrdtReplica } from './types/replica.ts'
+import { type Change, decodeChanges, encodeChanges } from './changes.ts'
+import type { CrdtReplicatorEvent, ValueProblem } from './events.ts'
+import { type CrdtReplicatorMessage, VALUES_TAGS } from './messages.ts'
+import { type DurableValue, OpenValue, type UntypedValue, VALUE_TIMERS, type ValueHost } from './open-value.ts'
+import type { CrdtReplicatorPorts } from './ports.ts'
+import { SignedReplica } from './signed-replica.ts'
+
+/** Local deltas are batched for this long. The delay is imperceptible, and it turns a burst into one message. */
+const BATCH_DELAY_MS = 5
+
+type StackEvent =
+  | DeliveredEvent
+  | PeersFoundEvent
+  | MemberJoinedEvent
+  | MemberGoneEvent
+  | ConnectionLostEvent
+  | UndeliverableEvent
+
+/**
+ * The protocol layer that replicates named CRDTs. Deltas are broadcast, and missed ones are repaired by anti-entropy:
+ * peers compare hashes and, if those differ, exchange summaries and deltas in both directions. The interval backs off
+ * while a value is idle (Levis, Clausen, Hui, Gnawali, Ko, "The Trickle Algorithm", RFC 6206, section 4.2).
+ *
+ * @example
+ * const createReplicator = (clock: HybridClock, ports: CrdtReplicatorPorts) =>
+ *   new CrdtReplicator(env, 'web-1', clock, ports)
+ */
+export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
+  readonly eventTypes: readonly string[] = [
+    'delivered',
+    'peers-found',
+    'member-joined',
+    'member-gone',
+    'connection-lost',
+    'undeliverable',
+  ]
+  readonly #host: ValueHost
+  readonly #open = new Map<string, UntypedValue>()
+  #lastId = 0
+  #isFlushScheduled = false
+
+  /** @param node - This node's name. */
+  constructor(
+    env: Env<CrdtReplicatorMessage, CrdtReplicatorEvent>,
+    node: string,
+    clock: HybridClock,
+    ports: CrdtReplicatorPorts,
+  ) {
+    this.#host = {
+      ...{ env, node, clock, ports },
+      onLocalChange: () => this.#scheduleFlush(),
+      flush: () => this.flush(),
+      onClosed: (name) => this.#onClosed(name),
+    }
+  }
+
+  /** The number of open values, and of the peers that they have yet to repair from and verify with. */
+  get healingProgress(): { readonly replicas: number; readonly unrepaired: number; readonly unverified: number } {
+    const progress = { replicas: this.#open.size, unrepaired: 0, unverified: 0 }
+    for (const { verification } of this.#open.values()) {
+      progress.unrepaired += verification?.unrepaired ?? 0
+      progress.unverified += verification?.unverified ?? 0
+    }
+    return progress
+  }
+
+  /**
+   * Opens a value, and emits `value-ready` once it has synced. If an earlier replica of the same type is still closing, it
+   * hands over to the new one.
+   * @throws {Error} If the value is already open.
+   */
+  open<S extends CrdtState<S>, Api>(name: string, type: Crdt<S, Api>, durable?: DurableValue<S>): CrdtReplica<S, Api> {
+    const previous = this.#open.get(name)
+    if (previous?.sync.isClosing === false) throw new Error(`value "${name}" is already open`)
+    const isSuccessor = previous?.sync.replica.kind === type.kind
+    if (isSuccessor) previous.close(undefined)
+    else previous?.abort()
+    const value = new OpenValue(this.#host, ++this.#lastId, name, type, durable)
+    this.#open.set(name, value)
+    this.#host.ports.rendezvous.register(value.sync.interest, () => value.hasState)
+    if (isSuccessor) value.succeed(previous)
+    value.catchUp()
+    return value.replica
+  }
+
+  /** Returns whether a value is open and has finished its first sync. */
+  isSynced(name: string): boolean {
+    return this.#open.get(name)?.sync.isSynced ?? false
+  }
+
+  /** Returns the unreachable members that the first sync of a value waits for. */
+  missing(name: string): readonly string[] {
+    return this.#open.get(name)?.missing ?? []
+  }
+
+  /** Syncs an open value again. Emits `value-ready` when done, or `value-unavailable`. */
+  catchUp(name: string): void {
+    this.#open.get(name)?.catchUp()
+  }
+
+  /**
+   * Hands a value over to a peer, and then closes it and emits `value-closed`. Call {@link abort} to stop waiting.
+   * @param waitsForSuccessor - Whether to keep waiting if no member has the value open yet.
+   */
+  close(name: string, waitsForSuccessor = false): void {
+    this.#open.get(name)?.handOver(waitsForSuccessor)
+    this.flush()
+  }
+
+  /** Closes a value at once, and emits `value-closed` with a failure. */
+  abort(name: string): void {
+    this.#open.get(name)?.abort()
+  }
+
+  /** Starts a round of partition healing for all open values. See {@link healingProgress}. */
+  verify(): void {
+    for (const value of this.#open.values()) value.verify()
+  }
+
+  /** Call when `ports.hasJoined()` has become true. */
+  onJoined(): void {
+    for (const value of [...this.#open.values()]) value.step()
+  }
+
+  /** Returns the live peers whose states cannot be merged. */
+  problems(): (ValueProblem & { readonly name: string })[] {
+    return [...this.#open].flatMap(([name, { sync }]) =>
+      sync.peers.live.flatMap(({ problem }) => (problem === undefined ? [] : { name, ...problem })),
+    )
+  }
+
+  /** Broadcasts the local deltas that are being batched, and appends them to their journals. */
+  flush(): void {
+    const changes: Change[] = []
+    for (const [name, value] of this.#open)
+      for (const delta of value.takeDeltas()) changes.push({ name, kind: value.sync.replica.kind, delta })
+    for (const payload of encodeChanges(changes)) this.#host.ports.broadcasts.broadcast(payload)
+  }
+
+  start(): void {}
+
+  onTimer(kind: number, key: number): void {
+    if (kind !== VALUE_TIMERS.flush) return [...this.#open.values()].find(({ id }) => id === key)?.onTimer(kind)
+    this.#isFlushScheduled = false
+    this.flush()
+  }
+
+  prepare(_from: PeerId, message: CrdtReplicatorMessage): Steps | undefined {
+    const replica = this.#open.get(message.name)?.sync.replica
+    return replica instanceof SignedReplica && message.tag === VALUES_TAGS.delta
+      ? replica.prepare(message.bytes)
+      : undefined
+  }
+
+  onMessage(from: PeerId, message: CrdtReplicatorMessage): void {
+    if (!this.#host.ports.rendezvous.includes(from)) return
+    const { tag, name, request } = message
+    const value = this.#open.get(name)
+    if (value !== undefined) {
+      value.sync.onMessage(from, message)
+      value.step()
+    } else if (tag !== VALUES_TAGS.notOpen && tag !== VALUES_TAGS.status)
+      this.#host.env.send(from, { tag: VALUES_TAGS.notOpen, name, request }, 'connection')
+  }
+
+  onEvent(event: LayerEvent): void {
+    const stackEvent = event as StackEvent
+    if (stackEvent.type === 'delivered') this.#onBroadcast(stackEvent)
+    else if (stackEvent.type === 'peers-found') this.#onPeersFound(stackEvent)
+    else if (stackEvent.type === 'member-joined') for (const value of this.#open.values()) value.resetInterval()
+    else if (stackEvent.type === 'member-gone') this.#onMemberGone(stackEvent)
+    else if (stackEvent.type === 'connection-lost') this.#onConnectionLost(stackEvent.peer)
+    else if (stackEvent.type === 'undeliverable') this.#onConnectionLost(stackEvent.to)
+  }
+
+  #scheduleFlush(): void {
+    if (this.#isFlushScheduled) return
+    this.#isFlushScheduled = true
+    this.#host.env.setTimer(BATCH_DELAY_MS, VALUE_TIMERS.flush, 0)
+  }
+
+  #onClosed(name: string): void {
+    const value = this.#open.get(name)
+    this.#open.delete(name)
+    if (value !== undefined) this.#host.ports.rendezvous.leave(value.sync.interest)
+  }
+
+  #onBroadcast({ from, payload }: DeliveredEvent): void {
+    if (from === this.#host.env.self) return
+    for (const { name, kind, delta } of decodeChanges(payload) ?? []) {
+      const value = this.#open.get(name)
+      if (value?.sync.replica.kind !== kind) continue
+      value.sync.tryMerge(delta, from)
+      if (value.sync.isClosing) value.step()
+    }
+  }
+
+  #onPeersFound({ interest, peers }: PeersFoundEvent): void {
+    const key = toHex(interest)
+    const value = [...this.#open.values()].find(({ sync }) => toHex(sync.interest) === key)
+    for (const peer of peers) value?.sync.peers.add(peer)
+    value?.step()
+  }
+
+  #onConnectionLost(peer: PeerId): void {
+    for (const { sync } of this.#open.values()) sync.peers.onConnectionLost(peer)
+  }
+
+  #onMemberGone({ member }: MemberGoneEvent): void {
+    for (const value of this.#open.values()) {
+      value.sync.peers.onMemberGone(member.peer)
+      value.onNodeGone(member.node)
+    }
+  }
+}

@@ -1,0 +1,335 @@
+import { randomUint48 } from '../../../base/rng.ts'
+import type { Env, TimerId } from '../../../core/env.ts'
+import { backedOff } from '../../../core/overload.ts'
+import type { HybridClock } from '../../../replication/clocks/hybrid-clock.ts'
+import type { Crdt, CrdtState } from './types/crdt.ts'
+import { OWNER_SEPARATOR } from './types/ownership.ts'
+import { CrdtReplica, type UntypedReplica } from './types/replica.ts'
+import { AntiEntropySchedule } from './anti-entropy-schedule.ts'
+import { CatchUp } from './catch-up.ts'
+import { DeltaBuffer } from './delta-buffer.ts'
+import type { CrdtReplicatorEvent, HandoverFailure } from './events.ts'
+import { Handover } from './handover.ts'
+import type { CrdtReplicatorMessage } from './messages.ts'
+import { ReplicaSurvey } from './replica-survey.ts'
+import { PieceSet } from './piece-set.ts'
+import type { CrdtReplicatorPorts, ValueJournal } from './ports.ts'
+import { Predecessor } from './predecessor.ts'
+import { SignedReplica } from './signed-replica.ts'
+import { ValueSync } from './value-sync.ts'
+import { Verification } from './verification.ts'
+import { WriterIdSearch } from './writer-id-search.ts'
+
+/** The timer kinds of the CRDT replicator. The key of all but `flush` is the id of a value. */
+export const VALUE_TIMERS = { flush: 0, antiEntropy: 1, step: 2 } as const
+
+/** How often an unfinished catch-up, handover or verification checks for overdue responses. */
+const STEP_INTERVAL_MS = 250
+/** The number of members that a verification asks, in addition to the peers that it knows and the trackers list. */
+const VERIFICATION_SAMPLE = 32
+/** How long a type's own handover waits to hear of a member that has just joined: ten rounds of gossip. */
+const NEW_MEMBER_TIMEOUT_MS = 2000
+
+/** The state shared by the open values of one node. */
+export interface ValueHost {
+  readonly env: Env<CrdtReplicatorMessage, CrdtReplicatorEvent>
+  readonly ports: CrdtReplicatorPorts
+  readonly node: string
+  readonly clock: HybridClock
+  /** Schedules the broadcast of the local deltas. */
+  onLocalChange(): void
+  /** Broadcasts the local deltas now. */
+  flush(): void
+  onClosed(name: string): void
+}
+
+/** The storage of a durable value. */
+export interface DurableValue<S extends CrdtState<S>> {
+  /** The state that was read from the storage. */
+  readonly state: S
+  /** In strict mode, the pieces of that state. */
+  readonly pieces?: PieceSet<S> | undefined
+  readonly journal: ValueJournal
+}
+
+/** An open value of any type. */
+export type UntypedValue = Omit<OpenValue<never, unknown>, 'replica'>
+
+/** One replica from its opening to the end of its handover, with its timers. */
+export class OpenValue<S extends CrdtState<S>, Api> {
+  readonly replica: CrdtReplica<S, Api>
+  readonly sync: ValueSync
+  /** The key of this value's timers. */
+  readonly id: number
+  /** The current round of partition healing, until the value is verified. */
+  verification: Verification | undefined
+  readonly #host: ValueHost
+  readonly #journal: ValueJournal | undefined
+  readonly #deltas: DeltaBuffer<S>
+  readonly #schedule: AntiEntropySchedule
+  /** Defined while the replica has a draft. */
+  #idSearch: WriterIdSearch | undefined
+  #catchUp: CatchUp | undefined
+  /** Whether the outcome of the catch-up has yet to be reported. */
+  #isAwaited = false
+  #handover: Handover | undefined
+  #waitsForSuccessor = false
+  /** When the handover last had a chance to find a successor, or undefined if this node has had no members. */
+  #hopefulAt: number | undefined
+  #predecessors: Predecessor[] = []
+  #antiEntropyTimer: TimerId = 0
+  #stepTimer: TimerId | undefined
+  #isStepping = false
+  #reportedUpdates = 0
+
+  constructor(host: ValueHost, id: number, name: string, type: Crdt<S, Api>, durable?: DurableValue<S>) {
+    const { env, ports, node, clock } = host
+    const random = (): number => env.random()
+    this.#host = host
+    this.id = id
+    this.#journal = durable?.journal
+    this.#deltas = new DeltaBuffer(type)
+    const token = randomUint48(random).toString(36)
+    const { signatures } = ports
+    const options = {
+      // A stored state may be an old copy, so even a durable value must not continue under an earlier id.
+      replica: `${node}${signatures ? OWNER_SEPARATOR : '/'}${token}`,
+      clock,
+      state: durable?.state,
+      onDelta: (delta: S) => this.#onLocalDelta(delta),
+      onClockSkew: (aheadMs: number) => env.emit({ type: 'value-clock-skew', name, aheadMs }),
+    }
+    const pieces = signatures && (durable?.pieces ?? new PieceSet(type, { signatures, name }))
+    this.replica = pieces
+      ? new SignedReplica(type, options, { node, pieces, deltas: this.#deltas })
+      : new CrdtReplica(type, { ...options, reuse: { newId: token, onDraft: () => this.#onDraft() } })
+    this.sync = new ValueSync({
+      ...{ env, ports, name, replica: this.replica, journal: this.#journal },
+      onRemoteChange: () => this.#onChange(),
+      flush: () => host.flush(),
+    })
+    this.#schedule = new AntiEntropySchedule(this.sync, random)
+    this.#scheduleAntiEntropy()
+  }
+
+  /** Returns the local updates since the last call as encoded deltas, and appends them to the journal. */
+  takeDeltas(): Uint8Array[] {
+    const taken = this.replica instanceof SignedReplica ? this.replica.takePieces() : [this.#deltas.take()]
+    const deltas = taken.filter((delta) => delta !== undefined)
+    for (const delta of deltas) this.#journal?.append(delta, this.replica)
+    return deltas
+  }
+
+  /** Whether a newcomer has a reason to sync with this replica. */
+  get hasState(): boolean {
+    return this.sync.isSynced || !this.replica.isEmpty || this.replica.writerIds.hasDraft
+  }
+
+  /** See `CatchUp.missing`. */
+  get missing(): readonly string[] {
+    return this.#catchUp?.missing ?? []
+  }
+
+  /** This replica, and the earlier ones of this node that are still handing over. */
+  get replicas(): UntypedReplica[] {
+    return [...this.#predecessors.map(({ replica }) => replica), this.sync.replica]
+  }
+
+  /** Continues the handover of the replicas that this one replaces. */
+  succeed(previous: UntypedValue): void {
+    const old = previous as OpenValue<S, Api>
+    // another copy of the class cannot merge the draft
+    if (old.replica.state.constructor !== this.replica.state.constructor) old.replica.publish()
+    this.#predecessors = previous.replicas.map((replica) => new Predecessor(replica, this.sync))
+    for (const { id } of previous.sync.peers.live) this.sync.peers.add(id)
+    if (old.#idSearch !== undefined) this.#idSearch = this.#newIdSearch(old.#idSearch)
+    this.replica.inherit(old.replica)
+    this.step(true)
+  }
+
+  catchUp(): void {
+    if (this.sync.isClosing || this.#isAwaited) return
+    this.sync.peers.resetRetries()
+    this.#catchUp = new CatchUp(this.sync, () => this.#newSearch())
+    this.#isAwaited = true
+    this.step()
+  }
+
+  verify(): void {
+    if (this.sync.isClosing) return
+    this.verification = new Verification(this.sync, this.#newSearch(VERIFICATION_SAMPLE))
+    this.#host.ports.rendezvous.lookup(this.sync.interest)
+    this.step()
+  }
+
+  /** @param waitsForSuccessor - Whether to keep waiting if no member has the value open yet. */
+  handOver(waitsForSuccessor: boolean): void {
+    this.#waitsForSuccessor = waitsForSuccessor
+    this.verification = undefined
+    this.#handover ??= new Handover(this.sync, this.#newSearch(), () => this.#unconfirmed())
+    this.step(true)
+  }
+
+  /** Closes the value now, and reports its handover as failed. */
+  abort(): void {
+    this.replica.publish()
+    this.close(this.#handover === undefined ? { reason: 'timeout', detail: undefined } : this.#handover.failure)
+  }
+
+  close(failure: HandoverFailure | undefined): void {
+    const { env } = this.#host
+    const { name } = this.sync
+    this.sync.isClosing = true
+    if (this.#journal !== undefined) this.replica.publish() // otherwise a draft passes to the next replica
+    this.#host.flush()
+    env.clearTimer(this.#antiEntropyTimer)
+    if (this.#stepTimer !== undefined) env.clearTimer(this.#stepTimer)
+    this.#host.onClosed(name)
+    env.emit({ type: 'value-closed', name, replica: this.replica.replica, failure })
+  }
+
+  onTimer(kind: number): void {
+    if (kind === VALUE_TIMERS.step) {
+      this.#stepTimer = undefined
+      return this.step(true)
+    }
+    if (this.#stepTimer === undefined) this.sync.peers.trim()
+    const peer = this.#schedule.nextRound() ?? this.#host.ports.members.sample(1)[0]
+    const isCatchingUp =
+      this.#catchUp !== undefined && this.#catchUp.problem !== 'source-lost' && this.missing.length === 0
+    if (peer !== undefined && !isCatchingUp) this.sync.compare(peer)
+    this.#scheduleAntiEntropy()
+  }
+
+  resetInterval(): void {
+    if (this.#schedule.reset()) this.#scheduleAntiEntropy()
+  }
+
+  /** Calls the type's hook for all replicas of a node, whose ids start with the node's name. */
+  onNodeGone(node: string): void {
+    this.replica.hooks.onReplicaGone?.(`${node}/`)
+  }
+
+  /** Advances the catch-up, the verification and the handover. Call it after anything that they may be waiting for. */
+  step(isPeriodic = false): void {
+    if (this.#isStepping) return // a tracker on this node responds synchronously
+    this.#isStepping = true
+    try {
+      this.#step(isPeriodic)
+    } finally {
+      this.#isStepping = false
+    }
+  }
+
+  #step(isPeriodic: boolean): void {
+    const { env } = this.#host
+    if (isPeriodic) this.#stepPredecessors()
+    if (this.#catchUp !== undefined) this.#stepCatchUp(this.#catchUp, isPeriodic)
+    this.#idSearch?.step(env.now(), this.#journal !== undefined)
+    if (this.verification?.step()) this.verification = undefined
+    const handover = this.#handover
+    this.sync.needsConfirmations = handover !== undefined || this.verification !== undefined
+    if (handover?.step(isPeriodic, env.now())) return this.close(handover.failure)
+    if (handover !== undefined && this.#isHopeless(handover)) return this.abort()
+    const isSearching = this.#catchUp !== undefined || this.#idSearch !== undefined
+    if (this.sync.needsConfirmations || isSearching || this.#predecessors.length > 0)
+      this.#stepTimer ??= env.setTimer(STEP_INTERVAL_MS, VALUE_TIMERS.step, this.id)
+  }
+
+  #stepPredecessors(): void {
+    const remaining = this.#predecessors.filter((predecessor) => !predecessor.step())
+    if (remaining.length < this.#predecessors.length) this.#handover?.onLocalChange() // peers must confirm their last updates
+    this.#predecessors = remaining
+  }
+
+  #unconfirmed(): string | undefined {
+    return this.replicas.flatMap(({ hooks }) => hooks.unconfirmed?.() ?? []).join(' and ') || undefined
+  }
+
+  /** Reports this node's earlier replicas as stopped, and those of nodes that were gone before this replica opened. */
+  #reportGoneNodes(): void {
+    const { ports, node } = this.#host
+    const nodes = new Set(this.replica.hooks.knownReplicas?.().map((id) => id.slice(0, id.lastIndexOf('/'))))
+    for (const other of nodes) if (other !== node && ports.isMember?.(other) === false) this.onNodeGone(other)
+    this.onNodeGone(node)
+  }
+
+  /**
+   * During a deploy, a member that is not closing may be about to open the value, and the replacement of a closing peer
+   * may have joined without this node's knowledge.
+   */
+  #isHopeless({ hasNoSuccessor, closingPeers }: Handover): boolean {
+    const members = this.#host.ports.members.neighbors.length
+    const now = this.#host.env.now()
+    if (!hasNoSuccessor || (this.#waitsForSuccessor && closingPeers < members)) {
+      if (members > 0) this.#hopefulAt = now
+      return false
+    }
+    return (
+      this.#unconfirmed() === undefined || now >= (this.#hopefulAt ?? Number.NEGATIVE_INFINITY) + NEW_MEMBER_TIMEOUT_MS
+    )
+  }
+
+  #stepCatchUp(catchUp: CatchUp, isPeriodic: boolean): void {
+    const { env } = this.#host
+    const { name } = this.sync
+    if (catchUp.step(isPeriodic)) {
+      this.#catchUp = undefined
+      this.#isAwaited = false
+      this.sync.isSynced = true
+      if (!this.sync.isClosing) this.#reportGoneNodes()
+      return env.emit({ type: 'value-ready', name })
+    }
+    const { problem } = catchUp
+    if (!this.#isAwaited || problem === undefined) return
+    this.#isAwaited = false
+    env.emit({ type: 'value-unavailable', name, problem })
+  }
+
+  #newSearch(maxAsked?: number): ReplicaSurvey {
+    return new ReplicaSurvey(this.sync, this.#host.ports, () => this.#host.env.now(), maxAsked)
+  }
+
+  #newIdSearch(previous?: WriterIdSearch): WriterIdSearch {
+    return new WriterIdSearch(this.sync, this.#host.ports, () => this.#newSearch(), previous)
+  }
+
+  #onDraft(): void {
+    if (this.#idSearch === undefined) {
+      this.#idSearch = this.#newIdSearch()
+      this.step()
+    }
+    this.#onChange()
+  }
+
+  #onLocalDelta(delta: S): void {
+    this.#deltas.add(delta)
+    this.sync.invalidate()
+    if (this.#idSearch !== undefined && !this.replica.writerIds.hasDraft) {
+      this.#idSearch = undefined
+      this.sync.announceDraft()
+      this.#host.env.emit({ type: 'value-published', name: this.sync.name })
+    }
+    this.#handover?.onLocalChange()
+    this.#host.onLocalChange()
+    this.#onChange()
+  }
+
+  #onChange(): void {
+    this.resetInterval()
+    const { updates } = this.replica.writerIds
+    if (updates === this.#reportedUpdates) return
+    this.#reportedUpdates = updates
+    this.#host.env.emit({ type: 'value-changed', name: this.sync.name })
+  }
+
+  #scheduleAntiEntropy(): void {
+    const { env } = this.#host
+    env.clearTimer(this.#antiEntropyTimer)
+    this.#antiEntropyTimer = env.setTimer(
+      backedOff(env, this.#schedule.nextDelayMs()),
+      VALUE_TIMERS.antiEntropy,
+      this.id,
+    )
+  }
+}

@@ -1,0 +1,124 @@
+import { type Crdt, type CrdtState, decodeState } from './types/crdt.ts'
+import { mayWrite, ownerOf } from './types/ownership.ts'
+import { MAX_STATE_BYTES, tooLarge } from './types/size-limits.ts'
+import { MAX_PIECES, type Piece, PieceError, type PieceScope, signPiece, type UnsignedPiece } from './pieces.ts'
+
+/** A piece is included in at most this many failed comparisons, so that false ranges cannot cause quadratic decoding. */
+const MAX_MISMATCHES = 8
+/** The limit of one author's pieces, together with those that have none. The rest stays available to the other members. */
+const MAX_AUTHOR_BYTES = 0.75 * MAX_STATE_BYTES
+
+/**
+ * The signed pieces whose merge is a value's state in strict mode. A piece is dropped only for one that is found to
+ * include it, so replicas that exchange their pieces converge even if an author signs conflicting ones.
+ */
+export class PieceSet<S extends CrdtState<S>> {
+  readonly scope: PieceScope
+  readonly #type: Crdt<S, unknown>
+  readonly #byAuthor = new Map<string, readonly Piece[]>()
+  /** For each id, the highest position that its owner has signed. See {@link CrdtState.positions}. */
+  readonly #positions = new Map<string, number>()
+  readonly #mismatches = new WeakMap<Piece, number>()
+  #bytes = 0
+
+  constructor(type: Crdt<S, unknown>, scope: Omit<PieceScope, 'kind'>) {
+    this.#type = type
+    this.scope = { ...scope, kind: type.kind }
+  }
+
+  get all(): Piece[] {
+    return [...this.#byAuthor.values()].flat()
+  }
+
+  of(author: string): readonly Piece[] {
+    return this.#byAuthor.get(author) ?? []
+  }
+
+  /** Signs and adds a piece of this node, in place of those that it includes. */
+  sign(content: UnsignedPiece, replaced: readonly Piece[] = []): Piece {
+    const piece = signPiece(this.scope, content)
+    const kept = this.of(piece.author).filter((other) => !replaced.includes(other))
+    this.#bytes -= sizeOf(this.of(piece.author)) - sizeOf(kept)
+    this.#byAuthor.set(piece.author, kept)
+    this.add([piece], () => {})
+    return piece
+  }
+
+  /**
+   * Adds all of the verified pieces, or none. Returns whether any was new.
+   * @param merge - Called with the merge of the new pieces and their size, before they are added. It may throw.
+   * @param remote - Given for a peer's pieces. Those that this node has signed or stored are not subject to limits.
+   * @throws {DecodeError} @throws {PieceError} @throws {HearsayError} `ERR_TOO_LARGE`
+   */
+  add(
+    pieces: readonly Piece[],
+    merge: (delta: S, bytes: number) => void,
+    remote?: { maxTimestampMs: number },
+  ): boolean {
+    const changed = new Map<string, readonly Piece[]>()
+    const decoded = new Map<Piece, S>()
+    const [signed, referenced] = [new Map<string, number>(), [] as [author: string, id: string, position: number][]]
+    const merged = new this.#type.State()
+    let [total, added] = [this.#bytes, 0]
+    for (const piece of pieces) {
+      const { author } = piece
+      const held = changed.get(author) ?? this.of(author)
+      if (held.some(({ id }) => id === piece.id)) continue
+      const delta = decodeState(this.#type, piece.delta, remote?.maxTimestampMs)
+      this.#authorize(author, delta)
+      if (held.some((other) => this.#includes(other, piece, decoded))) continue
+      for (const [id, position] of delta.positions?.() ?? []) {
+        if (ownerOf(id) === author) signed.set(id, Math.max(position, signed.get(id) ?? this.#positions.get(id) ?? 0))
+        else if (!mayWrite(author, id)) referenced.push([author, id, position])
+      }
+      const kept = [...held.filter((other) => !this.#includes(piece, other, decoded)), piece]
+      changed.set(author, kept)
+      total += sizeOf(kept) - sizeOf(held)
+      added += piece.delta.length
+      merged.merge(delta)
+    }
+    if (changed.size === 0) return false
+    if (remote && total > Math.max(this.#bytes, MAX_STATE_BYTES)) throw tooLarge('merging', total, MAX_STATE_BYTES)
+    for (const [author, kept] of remote ? changed : []) {
+      const others = author === '' ? [...this.#byAuthor.keys(), ...changed.keys()].filter(Boolean) : ['']
+      const share =
+        sizeOf(kept) + others.reduce((max, name) => Math.max(max, sizeOf(changed.get(name) ?? this.of(name))), 0)
+      if (share > MAX_AUTHOR_BYTES && sizeOf(kept) > Math.max(sizeOf(this.of(author)), MAX_AUTHOR_BYTES / 64))
+        throw tooLarge("merging one member's updates", share, MAX_AUTHOR_BYTES)
+    }
+    for (const [author, id, position] of remote ? referenced : [])
+      if (position > (signed.get(id) ?? this.#positions.get(id) ?? 0))
+        throw new PieceError(author, 'refers to an update that its writer is not known to have made', false)
+    merge(merged, added)
+    for (const [author, kept] of changed) this.#byAuthor.set(author, kept)
+    for (const [id, position] of signed) this.#positions.set(id, position)
+    this.#bytes = total
+    return true
+  }
+
+  #authorize(author: string, delta: S): void {
+    const removed = this.#type.removesOnlyOwn ? Array.from(delta.positions?.() ?? [], ([id]) => id) : []
+    if (![...(delta.writtenIds?.() ?? []), ...removed].every((id) => mayWrite(author, id)))
+      throw new PieceError(author, "changes another member's data", true)
+  }
+
+  /** The positions count too, because other pieces may refer to them. */
+  #includes(outer: Piece, inner: Piece, decoded: Map<Piece, S>): boolean {
+    if (outer.first > inner.first || outer.last < inner.last) return false
+    if ([outer, inner].some((piece) => this.#mismatches.get(piece) === MAX_MISMATCHES)) return false
+    const whole = decoded.get(outer) ?? decodeState(this.#type, outer.delta)
+    const [part, positions] = [decodeState(this.#type, inner.delta), new Map(whole.positions?.())]
+    decoded.set(outer, whole)
+    const hasPositions = [...(part.positions?.() ?? [])].every(([id, position]) => position <= (positions.get(id) ?? 0))
+    if (hasPositions && (whole.includes?.(part) ?? !whole.merge(part))) return true
+    decoded.delete(outer) // the merge has changed it
+    for (const piece of [outer, inner]) this.#mismatches.set(piece, (this.#mismatches.get(piece) ?? 0) + 1)
+    return false
+  }
+}
+
+/** Returns what pieces count toward a value's size limit. The minimum per piece bounds their number. */
+export function sizeOf(pieces: readonly Piece[]): number {
+  const minBytes = MAX_STATE_BYTES / MAX_PIECES
+  return pieces.reduce((sum, { delta, signature }) => sum + Math.max(minBytes, delta.length + 2 * signature.length), 0)
+}

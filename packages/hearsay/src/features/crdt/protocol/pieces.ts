@@ -1,0 +1,98 @@
+import { toHex } from '../../../base/hex.ts'
+import type { Signatures } from '../../../core/signatures.ts'
+import type { Steps } from '../../../core/steps.ts'
+import { ByteReader } from '../../../base/encoding/byte-reader.ts'
+import { ByteWriter } from '../../../base/encoding/byte-writer.ts'
+
+const PURPOSE = 'crdt update'
+/** The most pieces that a value holds. */
+export const MAX_PIECES = 32_768
+
+/** A delta that one member has made, or the merge of several, with that member's signature. */
+export interface Piece {
+  /** The member's name. It is empty for a state from before strict mode, which any member may sign. */
+  readonly author: string
+  /** With `last`, a range that contains the ranges of the author's pieces that this one claims to replace. */
+  readonly first: number
+  readonly last: number
+  readonly delta: Uint8Array
+  readonly signature: Uint8Array
+  /** The hash that is signed. */
+  readonly digest: Uint8Array
+  /** The digest in hexadecimal. */
+  readonly id: string
+}
+
+/** A piece before it is signed. */
+export type UnsignedPiece = Pick<Piece, 'author' | 'first' | 'last' | 'delta'>
+
+/** The value that pieces are signed for, so that they are not valid for another. */
+export interface PieceScope {
+  readonly signatures: Signatures
+  readonly name: string
+  readonly kind: string
+}
+
+/** Thrown for a piece that must not be merged because of its signature or its signer. */
+export class PieceError extends Error {
+  readonly author: string
+  /** False if an honest replica with another configuration may have accepted the piece. */
+  readonly isForgery: boolean
+
+  constructor(author: string, problem: string, isForgery: boolean) {
+    super(`an update in the name of ${JSON.stringify(author.slice(0, 128))} ${problem}`)
+    this.author = author
+    this.isForgery = isForgery
+  }
+}
+
+/** Signs a piece as this node. */
+export function signPiece(scope: PieceScope, piece: UnsignedPiece): Piece {
+  const digest = digestOf(scope, piece)
+  return { ...piece, digest, id: toHex(digest), signature: scope.signatures.sign(PURPOSE, digest) }
+}
+
+/** Encodes pieces for a message or a folder. */
+export function encodePieces(pieces: readonly Piece[]): Uint8Array {
+  const writer = new ByteWriter()
+  writer.integer(pieces.length)
+  for (const piece of pieces) {
+    writeContent(piece, writer)
+    writer.bytes(piece.signature)
+  }
+  return writer.toBytes()
+}
+
+/** Decodes pieces and verifies their signatures. @throws {DecodeError} @throws {PieceError} */
+export function* verifyPieces(scope: PieceScope, bytes: Uint8Array): Steps<Piece[]> {
+  const reader = new ByteReader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)) // a Buffer's slices are views
+  const pieces: Piece[] = []
+  for (let left = reader.integer('the number of pieces', 0, MAX_PIECES); left > 0; left--) {
+    const [author, first] = [reader.text('an author'), reader.integer('the start of a range')]
+    const piece = { author, first, last: reader.integer('the end of a range', first), delta: reader.bytes('a delta') }
+    const [digest, signature] = [digestOf(scope, piece), reader.bytes('a signature')]
+    const signer = scope.signatures.verify(PURPOSE, digest, signature)
+    if (signer === 'untrusted') throw new PieceError(author, 'is signed by a key that this node does not trust', false)
+    if (signer === 'invalid' || (author !== '' && author !== signer.name))
+      throw new PieceError(author, 'has an invalid signature', true)
+    pieces.push({ ...piece, digest, id: toHex(digest), signature })
+    yield
+  }
+  reader.end()
+  return pieces
+}
+
+function digestOf({ signatures, name, kind }: PieceScope, piece: UnsignedPiece): Uint8Array {
+  const writer = new ByteWriter()
+  writer.text(name)
+  writer.text(kind)
+  writeContent(piece, writer)
+  return signatures.hash(writer.toBytes())
+}
+
+function writeContent({ author, first, last, delta }: UnsignedPiece, into: ByteWriter): void {
+  into.text(author)
+  into.integer(first)
+  into.integer(last)
+  into.bytes(delta)
+}

@@ -1,0 +1,55 @@
+import { HearsayError } from '../../../../base/errors.ts'
+import { OptionError } from '../../../../base/option-error.ts'
+import type { ReplicaContext } from './crdt.ts'
+
+/** The amount that the application has added to each replica's state. */
+const ADDED = new WeakMap<object, number>()
+
+/** Returns `amount`. @throws {OptionError} Unless it is an integer from 1 to 2^53 - 1. */
+export function validateAmount(owner: string, amount: number): number {
+  if (Number.isSafeInteger(amount) && amount > 0) return amount
+  throw new OptionError(owner, 'amount', amount, 'an integer from 1 to 2^53 - 1')
+}
+
+/**
+ * Runs an update that adds `amount`. Only this replica's own additions count toward the limit, so that a faulty member
+ * cannot use it up.
+ * @param held - What the replica still holds, if that can be less than it has added.
+ * @throws {HearsayError} `ERR_TOO_LARGE` if they would exceed 2^53 - 1.
+ */
+export function addWithinLimit(
+  { state }: ReplicaContext<object>,
+  amount: number,
+  update: () => void,
+  held: number = Number.POSITIVE_INFINITY,
+): void {
+  const added = Math.min(ADDED.get(state) ?? 0, held) + amount
+  if (!Number.isSafeInteger(added))
+    throw new HearsayError(
+      'ERR_TOO_LARGE',
+      `cannot add ${amount}: this replica's total would exceed the largest safe integer`,
+    )
+  update()
+  ADDED.set(state, added)
+}
+
+/** Returns the writer id, or an id of this replica alone if the count under the writer id has no room for `amount`. */
+export function writerWithRoom(
+  context: ReplicaContext<object>,
+  amount: number,
+  countOf: (id: string) => number,
+): string {
+  let id = context.writer
+  for (let next = context.replica; !Number.isSafeInteger(countOf(id) + amount); next += '+') id = next
+  return id
+}
+
+/** Adds safe integers, and rounds only the result, so that it does not depend on their order. */
+export function sumOf(counts: readonly number[]): number {
+  let sum = 0
+  for (const count of counts) {
+    sum += count
+    if (!Number.isSafeInteger(sum)) return Number(counts.reduce((exact, other) => exact + BigInt(other), 0n))
+  }
+  return sum
+}

@@ -1,0 +1,153 @@
+import type { HybridClock } from '../../../../replication/clocks/hybrid-clock.ts'
+import type { HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
+import { ByteReader } from '../../../../base/encoding/byte-reader.ts'
+import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
+
+/**
+ * The state of a delta-state CRDT. A delta is itself a state and is merged like one. Merging must be associative,
+ * commutative and idempotent, so that messages may be reordered, delayed or duplicated.
+ */
+export interface CrdtState<Self> {
+  /** Merges `other` into this state without modifying `other`. Returns whether this state changed. */
+  merge(other: Self): boolean
+  /**
+   * Writes a summary from which a peer can compute the delta that this state lacks. The summary may be the whole state
+   * if there is no shorter form. Two states must produce the same bytes if and only if they are equal.
+   */
+  writeSummary(into: ByteWriter): void
+  /**
+   * Returns the delta for the replica that wrote the summary. Merging it there has the same effect as merging this
+   * whole state.
+   * @throws {DecodeError} If the summary is malformed.
+   */
+  since(summary: ByteReader): Self
+  /** Encodes the state. Equal states must produce equal bytes. */
+  write(into: ByteWriter): void
+  /**
+   * Returns the bytes of content that merging a local delta would add. A delta for which it is 0 or less is accepted even
+   * if the state is at its size limit. Default: the size of the encoded delta.
+   */
+  growth?(delta: Self): number
+  /** The bytes of live content, which the size limit applies to. Default: the size of the encoded state. */
+  readonly contentBytes?: number
+  /** The latest timestamp in the state, if it has any. One that is far ahead of the local clock causes a warning. */
+  readonly latest?: HybridTimestamp | undefined
+  /** In strict mode: the replica and writer ids under which this delta writes. Only their owner may sign it. */
+  writtenIds?(): Iterable<string>
+  /**
+   * In strict mode: for each id, the number of the latest update that this delta makes or refers to. A peer's delta is
+   * accepted only once the owner of each id has signed a position that is at least as high.
+   */
+  positions?(): Iterable<readonly [id: string, position: number]>
+  /** In strict mode: returns a state that includes `own`, without content that this state has removed. May modify `own`. */
+  compact?(own: Self): Self
+  /** In strict mode: returns whether merging `other` would change nothing. Needed only if `merge` cannot detect that. */
+  includes?(other: Self): boolean
+}
+
+/** The class of a CRDT state. Its constructor creates the empty state. */
+export interface CrdtStateClass<S> {
+  new (): S
+  /** Decodes a state. @throws {DecodeError} If the input is malformed. */
+  read(from: ByteReader): S
+}
+
+/** The interface through which a CRDT object reads and updates its replica's state. */
+export interface ReplicaContext<S> {
+  /**
+   * The id of this replica. It must never be reused, not even by the same node after it has lost its state: two writers
+   * with one id would number different updates alike, and one of them would be lost.
+   */
+  readonly replica: string
+  /**
+   * The id under which to record the next update. It may be the id of a closed replica, and it may change after the
+   * first update, so read it each time.
+   */
+  readonly writer: string
+  readonly clock: HybridClock
+  readonly state: S
+  /** False until the first sync has finished. Until then, the state may lack most of the value. */
+  readonly isSynced: boolean
+  /**
+   * Call this in an update method that may return without calling `apply`, so that it fails like any other update.
+   * @throws {HearsayError} `ERR_CLOSED`, or the error of a failed disk.
+   */
+  assertWritable(): void
+  /**
+   * Merges a local delta into the state and sends it to peers. Updates that hooks make are never refused.
+   * @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_CLOSED`, before anything has changed.
+   */
+  apply(delta: S): void
+  /** Makes the `writer` of all updates so far final, and sends those that were waiting for an id to reuse. */
+  publish(): void
+}
+
+/** Optional lifecycle hooks that a replica calls on its CRDT object. */
+export interface CrdtHooks<S> {
+  /** Called after a remote delta has been merged. */
+  onRemoteDelta?(delta: S): void
+  /** Called when the replicas whose ids start with `prefix` are believed to have stopped. */
+  onReplicaGone?(prefix: string): void
+  /** Returns the ids of the replicas in the state. After a sync, `onReplicaGone` is called for those of non-members. */
+  knownReplicas?(): readonly string[]
+  /**
+   * Called when this replica begins to close, and again whenever the list of successors changes. The application can no
+   * longer update the replica, but hooks can, and `onRemoteDelta` is still called. The replica closes once `unconfirmed`
+   * returns nothing and one peer that is not closing has confirmed all local updates, or when the time is up.
+   *
+   * @param successors - The ids of the replicas that have responded since the closing began, and were not closing
+   *   themselves; those in this node's region first. The list of the first call is empty. A successor can begin to close
+   *   or crash at any time, and the confirmation may come from any of them.
+   */
+  onClose?(successors: readonly string[]): void
+  /**
+   * Lets a closing replica finish a protocol of several steps. It is called after `onClose`, after each message and four
+   * times a second. While it returns a description, the replica stays open and exchanges updates with all peers, including
+   * those that are closing. If the time runs out or no successor exists, the description is reported to the application.
+   *
+   * @returns What has not been handed over yet, such as `'the rights to 40 units'`, or `undefined`.
+   */
+  unconfirmed?(): string | undefined
+}
+
+/** A CRDT type: a class whose instances the application reads and updates. */
+export interface Crdt<S extends CrdtState<S>, Api> {
+  /** The type's name on the wire. States of different kinds are never merged. */
+  readonly kind: string
+  readonly State: CrdtStateClass<S>
+  /** In strict mode: whether to reject a delta that refers to the updates of another member, as a removal does. */
+  readonly removesOnlyOwn?: boolean
+  /** Whether only the number of writers adds to the state. The limit on content then refuses no update. */
+  readonly isCounter?: boolean
+  new (context: ReplicaContext<S>): Api
+}
+
+/** Encodes a state. The encoding is canonical, so replicas can be compared by hash. */
+export function encodeState<S extends CrdtState<S>>(state: S): Uint8Array {
+  const writer = new ByteWriter()
+  state.write(writer)
+  return writer.toBytes()
+}
+
+/** Encodes the summary of a state. */
+export function encodeSummary<S extends CrdtState<S>>(state: S): Uint8Array {
+  const writer = new ByteWriter()
+  state.writeSummary(writer)
+  return writer.toBytes()
+}
+
+/**
+ * Decodes a state. Memory use is proportional to the input size, whatever lengths the input claims.
+ * @param maxTimestampMs - Rejects a state with a later timestamp, which might leave no room for a write after it.
+ * @throws {DecodeError}
+ */
+export function decodeState<S extends CrdtState<S>>(
+  type: { readonly State: CrdtStateClass<S> },
+  bytes: Uint8Array,
+  maxTimestampMs?: number,
+): S {
+  const reader = new ByteReader(bytes, maxTimestampMs)
+  const state = type.State.read(reader)
+  reader.end()
+  return state
+}

@@ -1,0 +1,84 @@
+import { exp } from '../../../../base/exponential.ts'
+import { ln } from '../../../../base/logarithm.ts'
+import { OptionError } from '../../../../base/option-error.ts'
+import type { ReplicaContext } from './crdt.ts'
+import { CounterTable, increment } from './counter-table.ts'
+
+/** Maximum relative error of a quantile: 1%, as in the paper. */
+const RELATIVE_ERROR = 0.01
+const LN_GAMMA = ln((1 + RELATIVE_ERROR) / (1 - RELATIVE_ERROR))
+
+/**
+ * A mergeable sketch of the quantiles of numbers measured on many replicas. Bucket bounds differ by 2%, so every
+ * quantile is within 1% of the true value for any distribution.
+ *
+ * Source: Masson, Rim, Lee, "DDSketch", PVLDB 12, 2019.
+ *
+ * @example
+ * const latency = node.crdt('latency', DdSketch).value
+ * latency.add(12.5)
+ * latency.quantile(0.99)
+ */
+export class DdSketch {
+  static readonly kind = 'dd-sketch'
+  static readonly State: typeof CounterTable = CounterTable
+  static readonly isCounter = true
+  readonly #context: ReplicaContext<CounterTable>
+
+  constructor(context: ReplicaContext<CounterTable>) {
+    this.#context = context
+  }
+
+  /** The number of values added. */
+  get count(): number {
+    return this.#context.state.total
+  }
+
+  /**
+   * Adds a value. Magnitudes below 1e-300 count as zero.
+   * @throws {OptionError} Unless the value is between -1e300 and 1e300.
+   */
+  add(value: number): void {
+    if (!(typeof value === 'number' && Math.abs(value) <= 1e300))
+      throw new OptionError('DdSketch', 'value', value, 'a number from -1e300 to 1e300')
+    increment(this.#context, bucketOf(value), 1)
+  }
+
+  /**
+   * Returns the value below which the given fraction of all values lie, or NaN if the sketch is empty. `quantile(0.5)`
+   * is the median.
+   * @throws {OptionError} Unless `fraction` is between 0 and 1.
+   */
+  quantile(fraction: number): number {
+    if (!(typeof fraction === 'number' && fraction >= 0 && fraction <= 1))
+      throw new OptionError('DdSketch', 'fraction', fraction, 'a number from 0 to 1')
+    let before = fraction * (this.count - 1)
+    for (const [value, count] of this.#histogram()) {
+      before -= count
+      if (before < 0) return value
+    }
+    return Number.NaN
+  }
+
+  #histogram(): [value: number, count: number][] {
+    const counts = new Map<string, number>()
+    for (const [, bucket, count] of this.#context.state.entries()) counts.set(bucket, (counts.get(bucket) ?? 0) + count)
+    return [...counts]
+      .map(([bucket, count]): [number, number] => [bucketValue(bucket), count])
+      .sort(([a], [b]) => a - b)
+  }
+}
+
+/** Returns a value's bucket key: "+12" for (γ^11, γ^12], "-12" for the negated range, and "" for zero. */
+function bucketOf(value: number): string {
+  const size = Math.abs(value)
+  if (size < 1e-300) return ''
+  return `${value < 0 ? '-' : '+'}${Math.ceil(ln(size) / LN_GAMMA)}`
+}
+
+/** Returns the value with the same relative distance to both bounds of a bucket: 2γ^i / (γ + 1). */
+function bucketValue(bucket: string): number {
+  if (bucket === '') return 0
+  const size = exp(Number(bucket.slice(1)) * LN_GAMMA) * (1 - RELATIVE_ERROR)
+  return bucket.startsWith('-') ? -size : size
+}

@@ -1,0 +1,320 @@
+import { CausalContext, type Dot } from '../../../../replication/clocks/causal-context.ts'
+import { HearsayError } from '../../../../base/errors.ts'
+import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
+import type { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
+import {
+  compareValues,
+  type PlainValue,
+  readValue,
+  sizeOfValue,
+  writeValue,
+} from '../../../../base/encoding/plain-value.ts'
+import { sumOf } from './amount.ts'
+import { type Entry, type Path, PathTree } from './path-tree.ts'
+import { type WriterState, WriterTable } from './writer-table.ts'
+
+/** Maximum path length, enough for 31 nested maps. It prevents a peer from causing a stack overflow. */
+const MAX_PATH_LENGTH = 64
+/** 2^52: no replica makes this many updates, and peers cannot decode numbers from 2^53 - 1. */
+const MAX_OWN_DOT = 0x10000000000000
+
+/**
+ * The state shared by all observed-remove CRDTs: live entries, each tagged with the dot of the update that created it,
+ * and a causal context of all observed dots. A dot that is in the context but has no entry was removed, so no
+ * tombstones are needed.
+ *
+ * Source: the causal δ-CRDTs of Almeida, Shoker and Baquero, JPDC 2018, section 7. Their nested dot stores are
+ * flattened here into one store with paths.
+ */
+export class DotStore implements WriterState<DotStore> {
+  readonly writers: WriterTable = new WriterTable()
+  /** All observed dots. */
+  readonly context: CausalContext = new CausalContext()
+  readonly #entries = new Map<string, Map<number, Entry>>()
+  readonly #tree = new PathTree()
+  #size = 0
+  /** Counted only once it has been asked for, which spares deltas the cost. */
+  #contentBytes: number | undefined
+
+  /** The encoded size of the entries. */
+  get contentBytes(): number {
+    this.#contentBytes ??= this.sizeOf(this.entries())
+    return this.#contentBytes
+  }
+
+  /** Returns the entries at exactly this path. */
+  at(path: Path): readonly Entry[] {
+    return this.#tree.at(path)
+  }
+
+  /** Returns the path segments directly below this path. */
+  names(path: Path): PlainValue[] {
+    return this.#tree.names(path)
+  }
+
+  /** Returns the dots of the entries at or below this path. */
+  dotsUnder(path: Path): CausalContext {
+    return dotsOfEntries(this.#tree.under(path))
+  }
+
+  /**
+   * Returns the value of the counter at this path: the sum of each writer's newest total. After a lost delta, an older
+   * total remains until the next anti-entropy round.
+   */
+  sumAt(path: Path): number {
+    return sumOf(Array.from(newestOf(this.at(path)).values(), amountOf))
+  }
+
+  /** Returns one writer's total in the counter at this path. */
+  totalOf(writer: string, path: Path): number {
+    return amountOf(newestOf(this.at(path)).get(this.#usableId(writer)))
+  }
+
+  /** Returns the delta that writes a value at `path` and removes the entries in `seen`. */
+  putDelta(writer: string, path: Path, value: PlainValue, seen: CausalContext): DotStore {
+    const delta = this.removeDelta(seen)
+    this.#put(delta, this.#usableId(writer), { path, value })
+    return delta
+  }
+
+  /** Returns the delta that adds `amount` to a writer's total in the counter at `path`. */
+  addDelta(writer: string, path: Path, amount: number): DotStore {
+    const delta = new DotStore()
+    this.#add(delta, this.#usableId(writer), path, amount)
+    return delta
+  }
+
+  /** Returns the delta that removes the entries in `seen`. */
+  removeDelta(seen: CausalContext): DotStore {
+    const delta = new DotStore()
+    delta.context.merge(seen)
+    return delta
+  }
+
+  progressOf(writer: string): number {
+    return this.context.sizeOf(writer)
+  }
+
+  rebase(from: string, to: string): DotStore | undefined {
+    if (this.#usableId(to) !== to) return undefined
+    const delta = new DotStore()
+    for (const entry of this.#entries.get(from)?.values() ?? []) {
+      if (entry.isTotal && !Number.isSafeInteger(this.totalOf(to, entry.path) + amountOf(entry))) return undefined
+      if (entry.isTotal) this.#add(delta, to, entry.path, amountOf(entry))
+      else this.#put(delta, to, entry)
+    }
+    return delta
+  }
+
+  forget(writer: string): void {
+    for (const entry of this.#entries.get(writer)?.values() ?? []) this.#delete(entry)
+    this.#entries.delete(writer)
+    this.context.forget(writer)
+  }
+
+  writtenIds(): Iterable<string> {
+    return this.#entries.keys()
+  }
+
+  positions(): [id: string, position: number][] {
+    return this.context.replicas().map((id) => [id, this.context.latest(id)])
+  }
+
+  /** Adds all removals up to the positions of `own`, which also closes the gaps between those that it has. */
+  compact(own: DotStore): DotStore {
+    const span = new CausalContext()
+    for (const [id, position] of own.positions()) span.add(id, 1, position)
+    own.merge(this.removeDelta(this.context.without(dotsOfEntries(this.entries())).within(span)))
+    return own
+  }
+
+  growth(delta: DotStore): number {
+    return this.sizeOf(delta.entries()) - this.sizeOf(this.#removedBy(delta))
+  }
+
+  merge(other: DotStore): boolean {
+    const hasTransfers = this.writers.merge(other.writers)
+    const gone = [...this.#removedBy(other)]
+    const added = [...other.entries()].filter((entry) => !this.context.has(entry))
+    for (const entry of gone) this.#delete(entry)
+    for (const entry of added) this.#insert(entry)
+    return this.context.merge(other.context) || gone.length > 0 || added.length > 0 || hasTransfers
+  }
+
+  /** Writes the observed dots and the live dots. Each run takes a few bytes, however many entries it covers. */
+  writeSummary(into: ByteWriter): void {
+    const live = dotsOfEntries(this.entries())
+    const replicas = this.context.replicas()
+    into.integer(replicas.length)
+    for (const replica of replicas) {
+      into.text(replica)
+      this.context.writeRuns(replica, into)
+      live.writeRuns(replica, into)
+    }
+    this.writers.write(into)
+  }
+
+  since(summary: ByteReader): DotStore {
+    const [seen, live] = readSummary(summary)
+    const delta = this.removeDelta(this.context.without(seen))
+    delta.context.merge(live.without(dotsOfEntries(this.entries())).within(this.context))
+    for (const entry of this.entries()) if (!seen.has(entry)) delta.#insert(entry)
+    delta.writers.merge(this.writers, new WriterTable().read(summary))
+    return delta
+  }
+
+  write(into: ByteWriter): void {
+    const replicas = this.context.replicas()
+    into.integer(replicas.length)
+    for (const replica of replicas) {
+      into.text(replica)
+      this.context.writeRuns(replica, into)
+      const entries = [...(this.#entries.get(replica)?.values() ?? [])].sort((a, b) => a.n - b.n)
+      into.integer(entries.length)
+      for (const [i, entry] of entries.entries()) writeEntry(entry, entries[i - 1]?.n ?? 0, into)
+    }
+    this.writers.write(into)
+  }
+
+  /** @throws DecodeError */
+  static read(from: ByteReader, store: DotStore = new DotStore()): DotStore {
+    let replica: string | undefined
+    for (let left = from.count('replicas'); left > 0; left--) {
+      replica = from.nextText('a replica', replica)
+      store.context.readRuns(replica, from)
+      store.#readEntries(replica, from)
+    }
+    store.writers.read(from)
+    return store
+  }
+
+  /** Returns what entries count toward {@link contentBytes}. */
+  protected sizeOf(entries: Iterable<Entry>): number {
+    return sizeOfEntries(entries)
+  }
+
+  /** Returns the id under which a writer writes: its own, unless a peer's delta has used up the numbers of that id. */
+  #usableId(writer: string): string {
+    let id = writer
+    while (this.context.latest(id) >= MAX_OWN_DOT) id += '+'
+    return id
+  }
+
+  /** Inserts an entry into `delta`, with the writer's next dot. */
+  #put(delta: DotStore, replica: string, content: Omit<Entry, keyof Dot>): void {
+    if (content.path.length > MAX_PATH_LENGTH)
+      throw new HearsayError('ERR_TOO_LARGE', `maps can be nested at most ${MAX_PATH_LENGTH / 2 - 1} levels deep`)
+    delta.#insert({ ...content, replica, n: Math.max(this.context.latest(replica), delta.context.latest(replica)) + 1 })
+  }
+
+  #add(delta: DotStore, writer: string, path: Path, amount: number): void {
+    const own = this.at(path).filter(({ replica }) => replica === writer)
+    delta.context.merge(dotsOfEntries(own))
+    this.#put(delta, writer, { path, value: amountOf(newestOf(own).get(writer)) + amount, isTotal: true })
+  }
+
+  #readEntries(replica: string, from: ByteReader): void {
+    let n = 0
+    for (let left = from.count('entries'); left > 0; left--) {
+      n += from.integer('an update number', 1)
+      if (!this.context.has({ replica, n })) from.fail("an entry's dot is not in the causal context")
+      this.#insert({ replica, n, ...readPathAndValue(from) })
+    }
+  }
+
+  /** Yields all entries. */
+  *entries(): Generator<Entry> {
+    for (const entries of this.#entries.values()) yield* entries.values()
+  }
+
+  #get({ replica, n }: Dot): Entry | undefined {
+    return this.#entries.get(replica)?.get(n)
+  }
+
+  /**
+   * Yields the local entries that `other` has removed. Iterates over the smaller of its context and the local entries.
+   * A dot to which a faulty writer has given two different entries counts as removed, so that replicas converge.
+   */
+  *#removedBy(other: DotStore): Generator<Entry> {
+    for (const dot of other.context.size < this.#size ? other.context.dots() : this.entries()) {
+      const entry = this.#get(dot)
+      if (entry !== undefined && other.context.has(dot) && !isSame(entry, other.#get(dot))) yield entry
+    }
+  }
+
+  #insert(entry: Entry): void {
+    const { replica, n } = entry
+    const entries = this.#entries.get(replica)
+    if (entries === undefined) this.#entries.set(replica, new Map([[n, entry]]))
+    else entries.set(n, entry)
+    this.context.add(replica, n)
+    this.#tree.insert(entry)
+    this.#size++
+    if (this.#contentBytes !== undefined) this.#contentBytes += this.sizeOf([entry])
+  }
+
+  #delete(entry: Entry): void {
+    this.#entries.get(entry.replica)?.delete(entry.n)
+    this.#tree.remove(entry)
+    this.#size--
+    if (this.#contentBytes !== undefined) this.#contentBytes -= this.sizeOf([entry])
+  }
+}
+
+/** Returns the dots of the given entries. */
+export function dotsOfEntries(entries: Iterable<Entry>): CausalContext {
+  const context = new CausalContext()
+  for (const { replica, n } of entries) context.add(replica, n)
+  return context
+}
+
+function isSame(a: Entry, b: Entry | undefined): boolean {
+  if (b === undefined || a === b) return a === b
+  return compareValues(a.value, b.value) === 0 && compareValues([...a.path], [...b.path]) === 0
+}
+
+/** Returns each writer's newest entry. */
+function newestOf(entries: readonly Entry[]): Map<string, Entry> {
+  const newest = new Map<string, Entry>()
+  for (const entry of entries) if (entry.n > (newest.get(entry.replica)?.n ?? 0)) newest.set(entry.replica, entry)
+  return newest
+}
+
+/** Treats a value from a peer that is not a safe integer as 0. */
+function amountOf(entry: Entry | undefined): number {
+  return Number.isSafeInteger(entry?.value) ? (entry?.value as number) : 0
+}
+
+/** Counts a number at its largest size, so that a counter at the size limit can still be updated. */
+function sizeOfEntries(entries: Iterable<Entry>): number {
+  let bytes = 0
+  for (const { path, value } of entries) {
+    bytes += 2 + (typeof value === 'number' ? 9 : sizeOfValue(value))
+    for (const step of path) bytes += sizeOfValue(step)
+  }
+  return bytes
+}
+
+function readSummary(from: ByteReader): [seen: CausalContext, live: CausalContext] {
+  const [seen, live] = [new CausalContext(), new CausalContext()]
+  let replica: string | undefined
+  for (let left = from.count('replicas'); left > 0; left--) {
+    replica = from.nextText('a replica', replica)
+    seen.readRuns(replica, from)
+    live.readRuns(replica, from)
+  }
+  return [seen, live]
+}
+
+function writeEntry({ n, path, value }: Entry, previous: number, into: ByteWriter): void {
+  into.integer(n - previous)
+  into.integer(path.length)
+  for (const step of path) writeValue(step, into)
+  writeValue(value, into)
+}
+
+function readPathAndValue(from: ByteReader): Pick<Entry, 'path' | 'value'> {
+  const path: PlainValue[] = []
+  for (let left = from.integer('the length of a path', 0, MAX_PATH_LENGTH); left > 0; left--) path.push(readValue(from))
+  return { path, value: readValue(from) }
+}

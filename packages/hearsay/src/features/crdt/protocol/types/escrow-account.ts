@@ -1,0 +1,184 @@
+import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
+import type { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
+
+/** Everything that one replica of an escrow counter publishes. Only that replica writes it, and always as a whole. */
+export interface Account {
+  /** Increases with every write. Transfers, requests and reserves use the version that created them as their id. */
+  readonly version: number
+  /** Raised to refute a report that the replica has stopped. */
+  readonly incarnation: number
+  /** Never reset. A leaving replica accepts no transfers and casts no new votes. */
+  readonly isLeaving: boolean
+  /** The units that the replica may spend now. */
+  readonly balance: number
+  /** The largest amount that was rejected, minus what has been spent since. */
+  readonly demand: number
+  /** Transfers that are not known to be complete, by recipient. */
+  readonly sent: ReadonlyMap<string, Transfer>
+  /** Receipts for the transfers that their senders still list, by sender. */
+  readonly received: ReadonlyMap<string, Transfer>
+  /** The units that the replica asks for, by holder. */
+  readonly requests: ReadonlyMap<string, Transfer>
+  /** The leaving replicas whose units this replica offers to take. */
+  readonly volunteersFor: readonly string[]
+  readonly reserve: Reserve | undefined
+  /** The replica's votes as a witness, by the owner of the reserve. */
+  readonly votes: ReadonlyMap<string, Vote>
+}
+
+/** A number of units that move between two replicas. The amount of one id only increases. */
+export interface Transfer {
+  readonly id: number
+  readonly amount: number
+}
+
+/** The units of a `Stock` replica that it may spend only with the consent of its witnesses. All totals only increase. */
+export interface Reserve {
+  readonly id: number
+  readonly witnesses: readonly string[]
+  readonly deposited: number
+  /** The total that the owner asks to withdraw, or {@link UNLIMITED} to dissolve the reserve. */
+  readonly requested: number
+  readonly withdrawn: number
+}
+
+/** A witness's position on one reserve. */
+export interface Vote {
+  readonly reserve: number
+  /** The total that the owner may withdraw. It is final while `heir` is set. */
+  readonly granted: number
+  /** The witness that should inherit the reserve. A witness that names itself is a candidate. */
+  readonly heir: string | undefined
+  /** The units that this witness has inherited. */
+  readonly inherited: number | undefined
+}
+
+/** A limit that allows the owner of a reserve to withdraw everything, and rules out an inheritance. */
+export const UNLIMITED: number = Number.MAX_SAFE_INTEGER
+
+/** The largest number of witnesses. Five tolerate two failures. */
+export const MAX_WITNESSES = 5
+
+/** The account of a replica that has not written yet. */
+export const NEW_ACCOUNT: Account = {
+  version: 0,
+  incarnation: 0,
+  isLeaving: false,
+  balance: 0,
+  demand: 0,
+  sent: new Map(),
+  received: new Map(),
+  requests: new Map(),
+  volunteersFor: [],
+  reserve: undefined,
+  votes: new Map(),
+}
+
+/** Adds counts, saturating at the largest safe integer, so that a forged count cannot make other replicas throw. */
+export function plus(a: number, b: number): number {
+  return Math.min(a + b, Number.MAX_SAFE_INTEGER)
+}
+
+/** Returns the version of the account's next write. */
+export function nextVersion({ version }: Account): number {
+  return plus(version, 1)
+}
+
+/** Returns a copy of `map` in which `key` has the given value, or is absent if that is undefined. */
+export function withEntry<V>(map: ReadonlyMap<string, V>, key: string, value: V | undefined): ReadonlyMap<string, V> {
+  const copy = new Map(map)
+  if (value === undefined) copy.delete(key)
+  else copy.set(key, value)
+  return copy
+}
+
+/** Encodes an account. Equal accounts produce equal bytes. */
+export function writeAccount(into: ByteWriter, account: Account): void {
+  const { version, incarnation, isLeaving, balance, demand, reserve } = account
+  for (const count of [version, incarnation, Number(isLeaving), balance, demand]) into.integer(count)
+  for (const transfers of [account.sent, account.received, account.requests]) {
+    writeMap(into, transfers, ({ id, amount }) => {
+      into.integer(id)
+      into.integer(amount)
+    })
+  }
+  writeNames(into, account.volunteersFor)
+  writeNames(into, reserve?.witnesses ?? [])
+  if (reserve !== undefined)
+    for (const count of [reserve.id, reserve.deposited, reserve.requested, reserve.withdrawn]) into.integer(count)
+  writeMap(into, account.votes, (vote) => {
+    into.integer(vote.reserve)
+    into.integer(vote.granted)
+    into.text(vote.heir ?? '')
+    into.integer(Number(vote.inherited !== undefined))
+    if (vote.inherited !== undefined) into.integer(vote.inherited)
+  })
+}
+
+/**
+ * Reads a version or an incarnation. Its ceiling rises with the clock, by 32 per millisecond, so that a replica can exceed
+ * a forged one (see docs/decisions/0015).
+ */
+export function readCounter(from: ByteReader, label: string, min = 0): number {
+  return from.integer(label, min, Math.min(32 * from.maxTimestampMs, Number.MAX_SAFE_INTEGER))
+}
+
+/** @throws {DecodeError} */
+export function readAccount(from: ByteReader): Account {
+  const readTransfer = (): Transfer => ({ id: from.integer('an id'), amount: from.integer('an amount') })
+  return {
+    version: readCounter(from, 'a version', 1),
+    incarnation: readCounter(from, 'an incarnation'),
+    isLeaving: from.integer('a flag', 0, 1) === 1,
+    balance: from.integer('a balance'),
+    demand: from.integer('a demand'),
+    sent: readMap(from, readTransfer),
+    received: readMap(from, readTransfer),
+    requests: readMap(from, readTransfer),
+    volunteersFor: readNames(from),
+    reserve: readReserve(from),
+    votes: readMap(from, () => ({
+      reserve: from.integer('an id'),
+      granted: from.integer('a limit'),
+      heir: from.text('an heir') || undefined,
+      inherited: from.integer('a flag', 0, 1) === 1 ? from.integer('an inheritance') : undefined,
+    })),
+  }
+}
+
+/** Encodes a map whose keys are replica ids, in ascending order. */
+export function writeMap<V>(into: ByteWriter, map: ReadonlyMap<string, V>, writeValue: (value: V) => void): void {
+  into.integer(map.size)
+  for (const replica of [...map.keys()].sort()) {
+    into.text(replica)
+    writeValue(map.get(replica) as V)
+  }
+}
+
+/** Decodes the output of {@link writeMap}. @throws {DecodeError} */
+export function readMap<V>(from: ByteReader, readValue: () => V): Map<string, V> {
+  const map = new Map<string, V>()
+  let replica: string | undefined
+  for (let left = from.count('replicas'); left > 0; left--) {
+    replica = from.nextText('a replica', replica)
+    map.set(replica, readValue())
+  }
+  return map
+}
+
+function writeNames(into: ByteWriter, names: readonly string[]): void {
+  into.integer(names.length)
+  for (const name of names) into.text(name)
+}
+
+function readNames(from: ByteReader): string[] {
+  return Array.from({ length: from.count('replicas') }, () => from.text('a replica'))
+}
+
+function readReserve(from: ByteReader): Reserve | undefined {
+  const witnesses = readNames(from)
+  if (witnesses.length === 0) return undefined
+  if (witnesses.length > MAX_WITNESSES) from.fail(`a reserve has more than ${MAX_WITNESSES} witnesses`)
+  const [id, deposited, requested] = [from.integer('an id'), from.integer('a deposit'), from.integer('a limit')]
+  return { id, witnesses, deposited, requested, withdrawn: from.integer('a withdrawal', 0, deposited) }
+}

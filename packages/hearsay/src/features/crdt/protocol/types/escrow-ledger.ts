@@ -1,0 +1,189 @@
+import { toHex } from '../../../../base/hex.ts'
+import { SipHash } from '../../../../base/siphash.ts'
+import { encodeUtf8 } from '../../../../base/utf8.ts'
+import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
+import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
+import type { CrdtState } from './crdt.ts'
+import {
+  type Account,
+  NEW_ACCOUNT,
+  readAccount,
+  readCounter,
+  readMap,
+  writeAccount,
+  writeMap,
+} from './escrow-account.ts'
+import { ownerOf } from './ownership.ts'
+
+const HASH = new SipHash(new Uint8Array(16))
+const MAX_HASH = 0xffff_ffff_ffff
+
+/** The meaning of a tombstone: an account that is final and empty. */
+const REMOVED_ACCOUNT: Account = { ...NEW_ACCOUNT, version: Number.MAX_SAFE_INTEGER, isLeaving: true }
+
+/**
+ * The state of the escrow counters: one account per replica, of which merging keeps the later version. The account of a
+ * replica that has left is replaced by a tombstone, which is a 48-bit hash of the replica id.
+ */
+export class EscrowLedger implements CrdtState<EscrowLedger> {
+  readonly #accounts = new Map<string, Account>()
+  /** The latest incarnation of each replica that was reported to have stopped. */
+  readonly #suspicions = new Map<string, number>()
+  readonly #tombstones = new Set<number>()
+  #encodedTombstones: Uint8Array | undefined
+  #version = 0
+
+  /** Increases with every change. Used to invalidate values derived from the accounts. */
+  get version(): number {
+    return this.#version
+  }
+
+  /** The accounts that have not been removed. */
+  get accounts(): ReadonlyMap<string, Account> {
+    return this.#accounts
+  }
+
+  /** Returns a replica's account. An unknown replica has a new account, and a removed one an empty, leaving account. */
+  get(replica: string): Account {
+    return this.#accounts.get(replica) ?? (this.#isRemoved(replica) ? REMOVED_ACCOUNT : NEW_ACCOUNT)
+  }
+
+  /** Returns whether the replica was reported to have stopped, and has not refuted that. */
+  isSuspected(replica: string): boolean {
+    return this.#suspicions.has(replica) && this.suspectedIncarnation(replica) >= this.get(replica).incarnation
+  }
+
+  /** Returns the replica's latest incarnation that was reported to have stopped, or -1. */
+  suspectedIncarnation(replica: string): number {
+    return this.#suspicions.get(replica) ?? -1
+  }
+
+  /** Returns whether the replica has an account, is not leaving and is not suspected. */
+  isActive(replica: string): boolean {
+    return this.#accounts.get(replica)?.isLeaving === false && !this.isSuspected(replica)
+  }
+
+  /** Stores an account unless a later one is known. Returns whether the state changed. */
+  put(replica: string, account: Account): boolean {
+    if (!this.#lacks(replica, account)) return false
+    this.#accounts.set(replica, account)
+    this.#version++
+    return true
+  }
+
+  /** Records that an incarnation of a replica seems to have stopped. Returns whether the state changed. */
+  suspect(replica: string, incarnation: number): boolean {
+    if (incarnation <= this.suspectedIncarnation(replica) || this.#isRemoved(replica)) return false
+    this.#suspicions.set(replica, incarnation)
+    this.#version++
+    return true
+  }
+
+  /** Replaces a replica's account with a tombstone. */
+  remove(replica: string): void {
+    this.#addTombstones([hashOf(replica)])
+  }
+
+  writtenIds(): Iterable<string> {
+    return this.#accounts.keys()
+  }
+
+  /** A suspicion refers to an incarnation, so that no member can report one that is too high to refute. */
+  positions(): Map<string, number> {
+    const positions = new Map<string, number>()
+    for (const replica of [...this.#accounts.keys(), ...this.#suspicions.keys()])
+      positions.set(replica, Math.max(this.get(replica).incarnation, this.suspectedIncarnation(replica)) + 1)
+    return positions
+  }
+
+  merge(other: EscrowLedger): boolean {
+    let isNew = this.#addTombstones(other.#tombstones)
+    for (const [replica, account] of other.#accounts) isNew = this.put(replica, account) || isNew
+    for (const [replica, incarnation] of other.#suspicions) isNew = this.suspect(replica, incarnation) || isNew
+    return isNew
+  }
+
+  writeSummary(into: ByteWriter): void {
+    this.write(into)
+  }
+
+  since(summary: ByteReader): EscrowLedger {
+    const known = EscrowLedger.read(summary)
+    const delta = new EscrowLedger()
+    for (const hash of this.#tombstones) if (!known.#tombstones.has(hash)) delta.#tombstones.add(hash)
+    for (const [replica, account] of this.#accounts) if (known.#lacks(replica, account)) delta.put(replica, account)
+    for (const [replica, incarnation] of this.#suspicions)
+      if (known.suspect(replica, incarnation)) delta.suspect(replica, incarnation)
+    return delta
+  }
+
+  write(into: ByteWriter): void {
+    const isEmpty = this.#accounts.size + this.#suspicions.size + this.#tombstones.size === 0
+    into.integer(Number(!isEmpty))
+    if (isEmpty) return
+    this.#encodedTombstones ??= encodeTombstones(this.#tombstones)
+    into.raw(this.#encodedTombstones)
+    writeMap(into, this.#accounts, (account) => writeAccount(into, account))
+    writeMap(into, this.#suspicions, (incarnation) => into.integer(incarnation))
+  }
+
+  /** @throws {DecodeError} */
+  static read(from: ByteReader): EscrowLedger {
+    const ledger = new EscrowLedger()
+    if (from.integer('a flag', 0, 1) === 0) return ledger
+    for (let left = from.count('tombstones'), hash = 0; left > 0; left--) {
+      hash += from.integer('a tombstone', 0, MAX_HASH - hash)
+      ledger.#tombstones.add(hash)
+    }
+    for (const [replica, account] of readMap(from, () => readAccount(from))) ledger.put(replica, account)
+    for (const [replica, incarnation] of readMap(from, () => readCounter(from, 'an incarnation')))
+      ledger.suspect(replica, incarnation)
+    return ledger
+  }
+
+  /** Two accounts have the same version only if one is forged or reclaimed. Their encodings then break the tie. */
+  #lacks(replica: string, account: Account): boolean {
+    const known = this.#accounts.get(replica)
+    if (known === undefined) return !this.#isRemoved(replica)
+    if (known.version !== account.version) return known.version < account.version
+    return encodeAccount(known) < encodeAccount(account)
+  }
+
+  /** Anyone can write a tombstone, so it does not apply to an account that belongs to a member in strict mode. */
+  #isRemoved(replica: string): boolean {
+    return this.#tombstones.size > 0 && this.#tombstones.has(hashOf(replica)) && ownerOf(replica) === undefined
+  }
+
+  #addTombstones(hashes: Iterable<number>): boolean {
+    const before = this.#tombstones.size
+    for (const hash of hashes) this.#tombstones.add(hash)
+    if (this.#tombstones.size === before) return false
+    this.#encodedTombstones = undefined
+    this.#version++
+    for (const map of [this.#accounts, this.#suspicions])
+      for (const replica of map.keys()) if (this.#isRemoved(replica)) map.delete(replica)
+    return true
+  }
+}
+
+function hashOf(replica: string): number {
+  return HASH.hash48(encodeUtf8(replica))
+}
+
+function encodeAccount(account: Account): string {
+  const writer = new ByteWriter()
+  writeAccount(writer, account)
+  return toHex(writer.toBytes())
+}
+
+/** Encodes the differences between the sorted hashes, which take about six bytes each. */
+function encodeTombstones(hashes: ReadonlySet<number>): Uint8Array {
+  const writer = new ByteWriter()
+  writer.integer(hashes.size)
+  let previous = 0
+  for (const hash of Float64Array.from(hashes).sort()) {
+    writer.integer(hash - previous)
+    previous = hash
+  }
+  return writer.toBytes()
+}

@@ -1,0 +1,331 @@
+import { HearsayError } from '../../../../base/errors.ts'
+import { OptionError } from '../../../../base/option-error.ts'
+import { addWithinLimit, validateAmount } from './amount.ts'
+import type { CrdtHooks, ReplicaContext } from './crdt.ts'
+import { type Account, NEW_ACCOUNT, nextVersion, plus, withEntry } from './escrow-account.ts'
+import { handOver, isEmpty, reclaimDelta, removalDelta, volunteer } from './escrow-departures.ts'
+import { EscrowLedger } from './escrow-ledger.ts'
+import { inheritableUnits, stoppedReplicas, strandedUnits } from './escrow-stranded.ts'
+import { acceptTransfers, completeTransfers, inTransit, send } from './escrow-transfers.ts'
+import { validateReplicaId } from './names.ts'
+import { mayWrite, ownerOf } from './ownership.ts'
+import { reserved } from './stock-reserve.ts'
+
+/** A replica and the number of units that it may spend. */
+export interface RightsHolder {
+  readonly replica: string
+  readonly rights: number
+}
+
+/** The result of `take` or `transfer`. */
+export type EscrowResult = { readonly granted: true } | EscrowRejection
+
+/** The result when this replica cannot spend the amount now. Nothing was spent. */
+export interface EscrowRejection {
+  readonly granted: false
+  /**
+   * Whether to retry, according to this replica's state:
+   * - `'pending'`: retry. The units are in a reserve or with other replicas, and have been requested, or this replica
+   *   has not finished its first sync.
+   * - `'sold-out'`: fewer units than the amount are left in the whole cluster.
+   * - `'stranded'`: enough units are left only if the `stranded` replicas return or are reclaimed.
+   */
+  readonly reason: 'pending' | 'sold-out' | 'stranded'
+  /** The number of units that this replica can spend now. */
+  readonly available: number
+  /** The other replicas known to hold rights, largest holder first. Empty if this replica holds all of them. */
+  readonly holders: readonly RightsHolder[]
+}
+
+/** How long to wait for requested rights before trying another holder: several wide-area round trips. */
+const REQUEST_TIMEOUT_MS = 1000
+
+/** The values derived from all accounts of one version of the ledger. */
+interface Totals {
+  readonly version: number
+  readonly value: number
+  readonly holders: readonly RightsHolder[]
+  /** The part of `value` that can be sold without `reclaim()`. */
+  readonly sellable: number
+}
+
+/**
+ * Base class of the escrow counters, which never drop below zero although replicas decrement them without coordination.
+ *
+ * Adding units gives a replica the right to spend as many. A replica that runs short requests rights from the largest
+ * holder, which transfers half the difference between their balances, or the shortfall if that is larger. A replica
+ * that closes hands its rights over to one that stays.
+ */
+export abstract class Escrow implements CrdtHooks<EscrowLedger> {
+  protected readonly context: ReplicaContext<EscrowLedger>
+  readonly #owner: string
+  /** The id of each replica's last request that was answered. */
+  readonly #answered = new Map<string, number>()
+  /** Holders that did not respond to a request. */
+  readonly #unresponsive = new Set<string>()
+  #requestedAtMs = Number.NEGATIVE_INFINITY
+  #cachedTotals: Totals = { version: -1, value: 0, holders: [], sellable: 0 }
+
+  constructor(context: ReplicaContext<EscrowLedger>, owner: string) {
+    this.context = context
+    this.#owner = owner
+  }
+
+  /**
+   * The total remaining across all replicas, according to the local state. While rights move between other replicas, it
+   * may briefly count them twice or not at all.
+   */
+  get value(): number {
+    return this.#totals.value
+  }
+
+  /** The number of units that this replica can spend now. */
+  get available(): number {
+    const { isLeaving, balance } = this.#account
+    return isLeaving ? 0 : balance
+  }
+
+  /**
+   * The replicas that seem to have stopped without completing a handover, and keep units from being sold. They may only be
+   * partitioned. `rights` counts a replica's own units, those on their way to it, and its share of any `Stock` reserve that
+   * is locked because too many witnesses have stopped. `value` includes these units; see {@link reclaim}.
+   */
+  get stranded(): RightsHolder[] {
+    const { state, replica: self } = this.context
+    return [...strandedUnits(state, self)].map(([replica, rights]) => ({ replica, rights }))
+  }
+
+  /**
+   * Adds units and gives this replica the right to spend them.
+   * @throws {OptionError} Unless `amount` is a positive integer.
+   * @throws {HearsayError} `ERR_TOO_LARGE` if this replica would hold more than 2^53 - 1 units of its own adding; `ERR_CLOSED`.
+   */
+  add(amount = 1): void {
+    const account = this.#account
+    validateAmount(this.#owner, amount)
+    this.#assertWritable()
+    const write = (): void => this.#write({ ...account, balance: plus(account.balance, amount) })
+    addWithinLimit(this.context, amount, write, this.#rightsOf(this.context.replica))
+  }
+
+  /**
+   * Spends `amount` units, or none if too few are available. In that case it requests more from its witnesses or from
+   * another replica, and the result's `reason` says whether to retry. The handle's `take()` waits and retries for you.
+   * @throws {OptionError} Unless `amount` is a positive integer.
+   * @throws {HearsayError} `ERR_CLOSED`
+   */
+  take(amount = 1): EscrowResult {
+    this.#assertWritable()
+    if (validateAmount(this.#owner, amount) > this.available) return this.#reject(amount)
+    const account = this.#account
+    return this.#grant({ ...account, balance: account.balance - amount }, amount)
+  }
+
+  /**
+   * Transfers the right to spend `amount` units to the replica with the id `to`. If that replica has closed, the units
+   * come back. If too few units are available, it requests more, like {@link take}.
+   * @throws {OptionError} If the id is invalid or `amount` is not a positive integer.
+   * @throws {HearsayError} `ERR_CLOSED`
+   */
+  transfer(to: string, amount: number): EscrowResult {
+    const { state, replica } = this.context
+    this.#assertWritable()
+    validateReplicaId(this.#owner, to)
+    if (validateAmount(this.#owner, amount) > this.available) return this.#reject(amount)
+    if (to === replica || state.get(to).isLeaving) return { granted: true }
+    return this.#grant(send(this.#account, to, amount), amount)
+  }
+
+  /**
+   * Takes over the rights of replicas that have stopped for good, and removes their accounts. A call that names all of
+   * {@link stranded} also removes the accounts of the stopped replicas that hold no rights.
+   *
+   * **This is the only operation that can oversell.** Units are sold twice if one of the replicas is still running, if
+   * it made sales that this replica has not received (also because this replica was restored from an old backup), or if
+   * two replicas reclaim the same rights concurrently. Call it on one node, as an operator's decision, when all nodes
+   * have been started and can reach each other.
+   *
+   * In strict mode, it skips the replicas of other nodes, which stay in {@link stranded}: call it on each node in turn.
+   *
+   * @param replicas - Replica ids, usually from {@link stranded}.
+   * @returns The number of units that this replica has gained.
+   * @throws {OptionError} Unless `replicas` is an array of the ids of other replicas.
+   * @throws {HearsayError} `ERR_CLOSED`
+   * @example
+   * const tickets = node.crdt('tickets', Stock).value
+   * const units = tickets.reclaim(tickets.stranded.map(({ replica }) => replica))
+   */
+  reclaim(replicas: readonly string[]): number {
+    const { state, replica: self } = this.context
+    this.#assertWritable()
+    if (!Array.isArray(replicas)) throw this.#reclaimError('replicas', replicas, 'an array of replica ids')
+    for (const [i, replica] of replicas.entries()) {
+      if (typeof replica !== 'string' || replica === self || state.get(replica) === NEW_ACCOUNT)
+        throw this.#reclaimError(`replicas[${i}]`, replica, 'the id of another replica, as listed in `stranded`')
+    }
+    // While a stranded replica may still be running, it may have sent units to one that seems to hold none.
+    const isComplete = this.stranded.every(({ replica }) => replicas.includes(replica))
+    const stopped = new Set([...replicas, ...(isComplete ? stoppedReplicas(state, self) : [])])
+    const before = this.#unitsOf(self)
+    const member = ownerOf(self)
+    const allowed = [...stopped].filter((replica) => member === undefined || mayWrite(member, replica))
+    this.context.apply(reclaimDelta(state, allowed, self))
+    this.#respond()
+    return this.#unitsOf(self) - before
+  }
+
+  /** Called by the replica after it has merged a remote change. Not for applications. */
+  onRemoteDelta(): void {
+    this.#respond()
+  }
+
+  /** Called by the replica when a node seems to have stopped. A false report is safe. Not for applications. */
+  onReplicaGone(prefix: string): void {
+    const { state, replica: self } = this.context
+    const delta = new EscrowLedger()
+    for (const [replica, { incarnation }] of state.accounts)
+      if (replica.startsWith(prefix) && replica !== self && !state.isSuspected(replica))
+        delta.suspect(replica, incarnation)
+    if (delta.version > 0) this.context.apply(delta)
+    this.#respond()
+  }
+
+  /** Called by the replica after it has synced, to find the replicas that have stopped. Not for applications. */
+  knownReplicas(): readonly string[] {
+    return [...this.context.state.accounts.keys()]
+  }
+
+  /** Called by the replica when it closes: starts to hand its rights over. Not for applications. */
+  onClose(): void {
+    if (!this.#account.isLeaving) this.#respond({ ...this.#account, isLeaving: true, requests: new Map() })
+  }
+
+  /** Called by the replica while it closes: describes the rights that it still has to hand over. Not for applications. */
+  unconfirmed(): string | undefined {
+    const { state, replica } = this.context
+    return isEmpty(state, replica) ? undefined : `the rights to ${this.#unitsOf(replica)} units`
+  }
+
+  /** Applies the type's own rules to this replica's account after a remote change. */
+  protected review(account: Account): Account {
+    return account
+  }
+
+  /** Adjusts this replica's account before it is written. */
+  protected beforeWrite(account: Account): Account {
+    return account
+  }
+
+  get #account(): Account {
+    return this.context.state.get(this.context.replica)
+  }
+
+  get #totals(): Totals {
+    const { state, replica: self } = this.context
+    if (this.#cachedTotals.version === state.version) return this.#cachedTotals
+    const replicas = [...state.accounts.keys()]
+    const value = replicas.reduce((sum, replica) => plus(sum, this.#unitsOf(replica)), 0)
+    const holders = replicas
+      .map((replica) => ({ replica, rights: this.#rightsOf(replica) }))
+      .filter(({ replica, rights }) => rights > 0 && replica !== self && state.isActive(replica))
+      .sort((a, b) => b.rights - a.rights)
+    let sellable = value
+    for (const [replica, units] of strandedUnits(state, self)) sellable -= units - inheritableUnits(state, replica)
+    this.#cachedTotals = { version: state.version, value, holders, sellable }
+    return this.#cachedTotals
+  }
+
+  #assertWritable(): void {
+    this.context.assertWritable()
+    if (this.#account.isLeaving)
+      throw new HearsayError(
+        'ERR_CLOSED',
+        'this replica has closed or was reclaimed: close the value and open it again',
+      )
+  }
+
+  #reclaimError(argument: string, value: unknown, expected: string): OptionError {
+    const actual = typeof value === 'string' ? `"${value}"` : `of type ${typeof value}`
+    const message = `the argument ${argument} of reclaim() is ${actual}, but must be ${expected}`
+    return new OptionError(this.#owner, argument, value, expected, message)
+  }
+
+  #rightsOf(replica: string): number {
+    const { state } = this.context
+    return plus(state.get(replica).balance, reserved(state, replica))
+  }
+
+  #unitsOf(replica: string): number {
+    return plus(this.#rightsOf(replica), inTransit(this.context.state, replica))
+  }
+
+  #grant(account: Account, amount: number): EscrowResult {
+    this.#write({ ...account, demand: Math.max(0, account.demand - amount) })
+    return { granted: true }
+  }
+
+  #reject(amount: number): EscrowRejection {
+    this.#requestRights(amount)
+    const account = this.#account
+    const { value, holders, sellable } = this.#totals
+    if (amount > account.demand && amount <= value) this.#write({ ...account, demand: amount })
+    const isPending = amount <= sellable || !this.context.isSynced
+    const reason = isPending ? 'pending' : amount <= value ? 'stranded' : 'sold-out'
+    return { granted: false, reason, available: this.available, holders }
+  }
+
+  #write(changed: Account): void {
+    const account = this.beforeWrite(changed)
+    if (account === this.#account && account !== NEW_ACCOUNT) return
+    const delta = new EscrowLedger()
+    delta.put(this.context.replica, { ...account, version: nextVersion(account) })
+    this.context.apply(delta)
+  }
+
+  /** Takes every step that the state calls for, in one write. The first write announces this replica to the others. */
+  #respond(current = this.#account): void {
+    const { state, replica: self } = this.context
+    const incarnation = plus(state.suspectedIncarnation(self), 1)
+    let account = incarnation > current.incarnation ? { ...current, incarnation } : current
+    account = completeTransfers(state, self, acceptTransfers(state, self, account))
+    account = this.#answerRequests(this.review(account))
+    this.#write(handOver(state, self, volunteer(state, account)))
+    const tombstones = removalDelta(state)
+    if (tombstones !== undefined) this.context.apply(tombstones)
+  }
+
+  /** Requests rights from one holder at a time, largest first. Skips unresponsive holders until all have been tried. */
+  #requestRights(amount: number): void {
+    const { state, clock, replica: self } = this.context
+    const account = this.#account
+    const shortfall = amount - this.#rightsOf(self)
+    if (shortfall <= 0) return
+    const [asked] = account.requests.keys()
+    if (asked === undefined) this.#unresponsive.clear()
+    else if (state.isActive(asked) && Math.abs(clock.wallMs - this.#requestedAtMs) < REQUEST_TIMEOUT_MS) return
+    else this.#unresponsive.add(asked)
+    const { holders } = this.#totals
+    if (holders.every(({ replica }) => this.#unresponsive.has(replica))) this.#unresponsive.clear()
+    const holder = holders.find(({ replica }) => !this.#unresponsive.has(replica))?.replica
+    if (holder === undefined) return
+    this.#requestedAtMs = clock.wallMs
+    const request = { id: nextVersion(account), amount: shortfall }
+    this.#write({ ...account, requests: withEntry(NEW_ACCOUNT.requests, holder, request) })
+  }
+
+  /** Answers each request once, as soon as there is a balance to share. */
+  #answerRequests(before: Account): Account {
+    if (before.isLeaving) return before // a request may be older than its sender's crash, so only volunteers get units
+    const { state, replica: self } = this.context
+    let account = before
+    for (const requester of this.#answered.keys()) if (!state.accounts.has(requester)) this.#answered.delete(requester)
+    for (const [requester, { requests, balance }] of state.accounts) {
+      const request = requests.get(self)
+      if (request === undefined || request.id === this.#answered.get(requester) || !state.isActive(requester)) continue
+      const amount = Math.min(account.balance, Math.max(request.amount, Math.floor((account.balance - balance) / 2)))
+      if (amount > 0) account = send(account, requester, amount)
+      if (amount > 0 || account.reserve === undefined) this.#answered.set(requester, request.id)
+    }
+    return account
+  }
+}

@@ -1,0 +1,48 @@
+import { compareTimestamps, type HybridTimestamp, MAX_LOGICAL } from '../../../../replication/clocks/timestamp.ts'
+import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
+import { compareValues, type PlainValue } from '../../../../base/encoding/plain-value.ts'
+import { DotStore } from './dot-store.ts'
+import type { Entry } from './path-tree.ts'
+
+/** The value of an entry: the timestamp of a write, and its value unless it is a deletion. */
+export type StampedValue = readonly [wallMs: number, logical: number, node: number, value?: PlainValue]
+
+/** The state of an `LwwMap`: a dot store with a {@link StampedValue} for each write that no later one has seen. */
+export class LwwMapState extends DotStore {
+  /** Set only on a decoded state. */
+  latest?: HybridTimestamp | undefined
+
+  /** @throws {DecodeError} */
+  static override read(from: ByteReader): LwwMapState {
+    const state = new LwwMapState()
+    DotStore.read(from, state)
+    const limits = [Math.min(from.maxTimestampMs, Number.MAX_SAFE_INTEGER), MAX_LOGICAL, 0xffffffff]
+    for (const { path, value } of state.entries()) {
+      const isStamped =
+        Array.isArray(value) && limits.every((max, i) => Number.isInteger(value[i]) && value[i] >= 0 && value[i] <= max)
+      if (!isStamped || path.length !== 1 || typeof path[0] !== 'string')
+        from.fail('an entry has no key, or its timestamp is invalid or later than the allowed clock skew permits')
+      const stamp = stampOf(value as unknown as StampedValue)
+      if (stamp.wallMs >= (state.latest?.wallMs ?? 0)) state.latest = stamp
+    }
+    return state
+  }
+
+  /** Tombstones are not content. */
+  protected override sizeOf(entries: Iterable<Entry>): number {
+    return super.sizeOf([...entries].filter(({ value }) => (value as StampedValue).length > 3))
+  }
+}
+
+/** Returns the write to a key that wins: the latest, then a value over a deletion, then the larger value. */
+export function winnerOf(state: DotStore, key: string): StampedValue | undefined {
+  const writes = state.at([key]).map(({ value }) => value as StampedValue)
+  const order = (a: StampedValue, b: StampedValue): number =>
+    compareTimestamps(stampOf(a), stampOf(b)) || a.length - b.length || compareValues(a[3] ?? null, b[3] ?? null)
+  return writes.sort(order).at(-1)
+}
+
+/** Returns the timestamp of a write. */
+export function stampOf([wallMs, logical, node]: StampedValue): HybridTimestamp {
+  return { wallMs, logical, node }
+}

@@ -1,0 +1,71 @@
+import { CausalContext } from '../../../../replication/clocks/causal-context.ts'
+import { badOption } from '../../../../base/errors.ts'
+import { compareValues, copyValue, type PlainValue } from '../../../../base/encoding/plain-value.ts'
+import type { ReplicaContext } from './crdt.ts'
+import { dotsOfEntries, DotStore } from './dot-store.ts'
+import { ownerOf } from './ownership.ts'
+import type { Path } from './path-tree.ts'
+
+/**
+ * A multi-value register: it keeps all concurrent writes for the application to resolve. A client can read `values` and
+ * `seen` on one replica and write later on another, as with dotted version vectors (Almeida, Baquero, Gonçalves,
+ * Preguiça, Fonte, "Scalable and accurate causality tracking for eventually consistent stores", DAIS 2014).
+ *
+ * @example
+ * const title = node.crdt('title', MvRegister).value
+ * title.set('Draft')
+ * title.values // ['Draft'], plus any concurrent writes
+ */
+export class MvRegister {
+  static readonly kind = 'mv-register'
+  static readonly State: typeof DotStore = DotStore
+  readonly #context: ReplicaContext<DotStore>
+  readonly #path: Path
+
+  constructor(context: ReplicaContext<DotStore>, path: Path = []) {
+    this.#context = context
+    this.#path = path
+  }
+
+  /** The current values, in the same order on every replica. Empty before the first write. */
+  get values(): PlainValue[] {
+    return this.#context.state
+      .at(this.#path)
+      .map(({ value }) => value)
+      .sort(compareValues)
+  }
+
+  /**
+   * The causal context of `values`, to pass to {@link set}. A standalone register returns its whole history. Inside a
+   * map it returns only the current entries, because the shared context also covers other keys.
+   */
+  get seen(): CausalContext {
+    this.#context.publish() // the caller keeps the dots, so they must be final
+    const { state } = this.#context
+    return this.#path.length === 0 ? state.removeDelta(state.context).context : state.dotsUnder(this.#path)
+  }
+
+  /**
+   * Writes a value that replaces the values in `seen`, by default all current values. In strict mode, it replaces only
+   * those that this replica has received.
+   * @throws {PlainValueError} If it is not a plain value.
+   */
+  set(value: PlainValue, seen: CausalContext = this.#context.state.dotsUnder(this.#path)): void {
+    if (!(seen instanceof CausalContext)) throw badOption('seen must be a value that the `seen` property has returned')
+    const { state, writer } = this.#context
+    const replaced = ownerOf(writer) === undefined ? seen : seen.within(state.context)
+    this.#context.apply(state.putDelta(writer, this.#path, copyValue(value), replaced))
+  }
+
+  /**
+   * Resolves a conflict by keeping only the largest value. This is not a new write, so replicas that resolve
+   * concurrently reach the same state.
+   * @param compare - A total order that is the same on every replica.
+   */
+  resolve(compare: (a: PlainValue, b: PlainValue) => number = compareValues): void {
+    if (typeof compare !== 'function') throw badOption('compare must be a function')
+    this.#context.assertWritable()
+    const losers = [...this.#context.state.at(this.#path)].sort((a, b) => compare(a.value, b.value)).slice(0, -1)
+    if (losers.length > 0) this.#context.apply(this.#context.state.removeDelta(dotsOfEntries(losers)))
+  }
+}

@@ -1,0 +1,56 @@
+import type { CausalType } from './causal-type.ts'
+import { checkKey } from './names.ts'
+import { badOption } from '../../../../base/errors.ts'
+import type { ReplicaContext } from './crdt.ts'
+import { DotStore } from './dot-store.ts'
+import type { Path } from './path-tree.ts'
+
+/**
+ * An observed-remove map whose values are CRDTs, including nested maps. A key exists while its value has any entries.
+ * Deleting a key removes the observed updates and keeps concurrent ones.
+ *
+ * @example
+ * const article = node.crdt('article', OrMap).value
+ * article.at('likes', PnCounter).add(1)
+ * article.at('tags', OrSet).add('travel')
+ */
+export class OrMap {
+  static readonly kind = 'or-map'
+  static readonly State: typeof DotStore = DotStore
+  readonly #context: ReplicaContext<DotStore>
+  readonly #path: Path
+
+  constructor(context: ReplicaContext<DotStore>, path: Path = []) {
+    this.#context = context
+    this.#path = path
+  }
+
+  /** Returns the keys, in no particular order. */
+  keys(): string[] {
+    return this.#context.state.names(this.#path).filter((name) => typeof name === 'string')
+  }
+
+  has(key: string): boolean {
+    return this.#context.state.names(this.#pathTo(key)).length > 0
+  }
+
+  /** Returns the nested CRDT of the given type at `key`. Different types at the same key are independent values. */
+  at<Api>(key: string, type: CausalType<Api>): Api {
+    if (typeof type !== 'function' || type.State !== DotStore)
+      throw badOption('an OrMap can hold only a Flag, an MvRegister, an OrMap, an OrSet or a PnCounter')
+    return new type(this.#context, [...this.#pathTo(key), type.kind])
+  }
+
+  /** Deletes a key and everything under it. Returns whether it existed. */
+  delete(key: string): boolean {
+    this.#context.assertWritable()
+    const exists = this.has(key)
+    const { state } = this.#context
+    if (exists) this.#context.apply(state.removeDelta(state.dotsUnder(this.#pathTo(key))))
+    return exists
+  }
+
+  #pathTo(key: string): Path {
+    return [...this.#path, checkKey(key)]
+  }
+}

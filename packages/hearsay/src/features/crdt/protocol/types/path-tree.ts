@@ -1,0 +1,82 @@
+import type { Dot } from '../../../../replication/clocks/causal-context.ts'
+import { keyOfValue, type PlainValue } from '../../../../base/encoding/plain-value.ts'
+
+/** A location in a nested CRDT: a sequence of map keys, type names and set elements. */
+export type Path = readonly PlainValue[]
+
+/** A value at a path, tagged with the dot of the update that wrote it. */
+export interface Entry extends Dot {
+  readonly path: Path
+  readonly value: PlainValue
+  /** Marks a counter's total, for `DotStore.rebase`. It is not encoded, because only local entries are rebased. */
+  readonly isTotal?: true
+}
+
+interface Branch {
+  readonly name: PlainValue
+  entries: Entry[]
+  children: Map<string, Branch> | undefined
+}
+
+/** An index of entries by path. Empty branches are removed. */
+export class PathTree {
+  readonly #root: Branch = { name: null, entries: [], children: undefined }
+
+  /** Returns the entries at exactly this path. */
+  at(path: Path): readonly Entry[] {
+    return this.#find(path)?.entries ?? []
+  }
+
+  /** Yields the entries at or below this path. */
+  *under(path: Path): Generator<Entry> {
+    const start = this.#find(path)
+    const waiting = start === undefined ? [] : [start]
+    for (let branch = waiting.pop(); branch !== undefined; branch = waiting.pop()) {
+      yield* branch.entries
+      for (const child of branch.children?.values() ?? []) waiting.push(child)
+    }
+  }
+
+  /** Returns the path segments directly below this path. */
+  names(path: Path): PlainValue[] {
+    return Array.from(this.#find(path)?.children?.values() ?? [], ({ name }) => name)
+  }
+
+  insert(entry: Entry): void {
+    let branch = this.#root
+    for (const name of entry.path) branch = childOf(branch, name)
+    branch.entries.push(entry)
+  }
+
+  /** Removes an entry and any branches that become empty. */
+  remove(entry: Entry): void {
+    removeFrom(this.#root, entry, 0)
+  }
+
+  #find(path: Path): Branch | undefined {
+    let branch: Branch | undefined = this.#root
+    for (const name of path) branch = branch?.children?.get(keyOfValue(name))
+    return branch
+  }
+}
+
+function childOf(parent: Branch, name: PlainValue): Branch {
+  const key = keyOfValue(name)
+  parent.children ??= new Map()
+  const known = parent.children.get(key)
+  if (known !== undefined) return known
+  const child: Branch = { name, entries: [], children: undefined }
+  parent.children.set(key, child)
+  return child
+}
+
+/** Returns whether the branch is empty afterward. */
+function removeFrom(branch: Branch, entry: Entry, depth: number): boolean {
+  if (depth === entry.path.length) branch.entries = branch.entries.filter((other) => other !== entry)
+  else {
+    const key = keyOfValue(entry.path[depth] as PlainValue)
+    const child = branch.children?.get(key)
+    if (child !== undefined && removeFrom(child, entry, depth + 1)) branch.children?.delete(key)
+  }
+  return branch.entries.length === 0 && (branch.children?.size ?? 0) === 0
+}

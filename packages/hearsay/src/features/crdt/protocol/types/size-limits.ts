@@ -1,0 +1,96 @@
+import { HearsayError } from '../../../../base/errors.ts'
+import { type CrdtState, type CrdtStateClass, encodeState, encodeSummary } from './crdt.ts'
+
+/** The content up to which a replica accepts local updates. */
+const MAX_CONTENT_BYTES = 8 * 1024 * 1024
+/** The encoded size up to which a replica merges its peers' updates, which may have been made concurrently. */
+export const MAX_STATE_BYTES: number = 4 * MAX_CONTENT_BYTES
+/** A state near {@link MAX_STATE_BYTES} is encoded at most once per this many bytes of deltas. */
+const MEASURE_INTERVAL_BYTES = 1024 * 1024
+
+/**
+ * Enforces the size limits of one state. It adds up the sizes of the deltas, which overestimates the state, and encodes
+ * the state only when that estimate reaches a limit.
+ */
+export class SizeLimits<S extends CrdtState<S>> {
+  readonly #State: CrdtStateClass<S>
+  readonly #state: S
+  #measuredBytes = 0
+  /** Infinite until the first measurement, because the state may have been read from disk. */
+  #addedBytes = Number.POSITIVE_INFINITY
+  #hasChanged = true
+  /** Whether a local update has removed content since the last measurement. */
+  #hasShrunk = false
+
+  constructor(State: CrdtStateClass<S>, state: S) {
+    this.#State = State
+    this.#state = state
+  }
+
+  /** Call before merging a local update. One that adds no content always passes. @throws {HearsayError} `ERR_TOO_LARGE` */
+  admitUpdate(delta: S, isCounter: boolean): void {
+    const growth = this.#state.growth?.(delta) ?? encodeState(delta).length
+    if (growth > 0 && !isCounter) {
+      const content = (this.#state.contentBytes ?? this.#estimateContent(growth)) + growth
+      if (content > MAX_CONTENT_BYTES) throw tooLarge('the update', content, MAX_CONTENT_BYTES)
+      if (!this.#fits(growth)) throw tooLarge('the update', this.#estimate + growth, MAX_STATE_BYTES)
+    }
+    this.#hasShrunk ||= growth < 0
+    this.#add(Math.max(0, growth))
+  }
+
+  /**
+   * Call before merging a remote delta of `bytes`.
+   * @param isExact - Whether to merge into a copy if the estimate is over the limit. Otherwise the delta is refused.
+   * @throws {HearsayError} `ERR_TOO_LARGE`
+   */
+  admitMerge(delta: S, bytes: number, isExact: boolean): void {
+    if (this.#fits(bytes)) return this.#add(bytes)
+    const merged = isExact ? this.#mergedBytes(delta) : this.#estimate + bytes
+    if (merged > MAX_STATE_BYTES) throw tooLarge('merging', merged, MAX_STATE_BYTES)
+    this.#measuredBytes = merged
+    this.#addedBytes = 0
+    this.#hasChanged = true
+  }
+
+  get #estimate(): number {
+    return this.#measuredBytes + this.#addedBytes
+  }
+
+  #estimateContent(growth: number): number {
+    if (this.#hasChanged && this.#estimate + growth > MAX_CONTENT_BYTES) this.#measure()
+    return this.#estimate
+  }
+
+  #fits(bytes: number): boolean {
+    const isDue = this.#addedBytes + bytes >= MEASURE_INTERVAL_BYTES || this.#hasShrunk
+    if (this.#estimate + bytes > MAX_STATE_BYTES && this.#hasChanged && isDue) this.#measure()
+    return this.#estimate + bytes <= MAX_STATE_BYTES
+  }
+
+  #add(bytes: number): void {
+    this.#addedBytes += bytes
+    this.#hasChanged = true
+  }
+
+  #measure(): void {
+    this.#measuredBytes = encodeState(this.#state).length
+    this.#addedBytes = 0
+    this.#hasChanged = false
+    this.#hasShrunk = false
+  }
+
+  /** Both the summary and the state have to fit in a message. */
+  #mergedBytes(delta: S): number {
+    const copy = new this.#State()
+    copy.merge(this.#state)
+    copy.merge(delta)
+    return Math.max(encodeSummary(copy).length, encodeState(copy).length)
+  }
+}
+
+/** Returns the error for exceeding a size limit. */
+export function tooLarge(subject: string, bytes: number, limit: number): HearsayError {
+  const problem = `${subject} would make the value ${bytes} bytes large, but the limit is ${limit} (${limit >> 20} MiB)`
+  return new HearsayError('ERR_TOO_LARGE', `${problem}: remove content, or use a store`)
+}

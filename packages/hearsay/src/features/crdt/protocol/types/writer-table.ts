@@ -1,0 +1,98 @@
+import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
+import type { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
+import type { CrdtState } from './crdt.ts'
+
+/** The latest transfer of a writer id. */
+export interface WriterTransfer {
+  /** Counts the transfers of the id. Only the holder of one generation writes the next. */
+  readonly generation: number
+  /** The replica that holds the id as a spare, or the empty string if the id is in use. */
+  readonly holder: string
+  /** How much of the id's updates a replica must have before it continues them. See {@link WriterState.progressOf}. */
+  readonly progress: number
+}
+
+/** A state that keeps something for each writer id, and lets a replica continue under the id of a closed one. */
+export interface WriterState<Self> extends CrdtState<Self> {
+  readonly writers: WriterTable
+  /** Returns a number that grows with each of a writer's updates, and is highest only if none of them is missing. */
+  progressOf(writer: string): number
+  /** Returns the delta that repeats the updates of `from` as new updates of `to`, or undefined if they do not fit. */
+  rebase(from: string, to: string): Self | undefined
+  /** Erases a writer. This is not a merge, so it is allowed only if no other replica has seen the writer. */
+  forget(writer: string): void
+}
+
+/** Returns whether a state supports the reuse of writer ids. */
+export function isWriterState<S extends CrdtState<S>>(state: S): state is S & WriterState<S> {
+  return 'writers' in state && state.writers instanceof WriterTable
+}
+
+/** Records who holds each writer id that has been transferred. The higher generation wins. */
+export class WriterTable {
+  /** Created on demand, because every delta has a table and nearly all of them are empty. */
+  #transfers: Map<string, WriterTransfer> | undefined
+
+  get isEmpty(): boolean {
+    return this.#transfers === undefined
+  }
+
+  get(writer: string): WriterTransfer | undefined {
+    return this.#transfers?.get(writer)
+  }
+
+  entries(): Iterable<readonly [writer: string, transfer: WriterTransfer]> {
+    return this.#transfers ?? []
+  }
+
+  /** Records a transfer unless a later one is known. Returns whether the table changed. */
+  record(writer: string, transfer: WriterTransfer): boolean {
+    if (!isLater(transfer, this.get(writer))) return false
+    this.#transfers ??= new Map()
+    this.#transfers.set(writer, transfer)
+    return true
+  }
+
+  /** Merges the transfers of `other`, except those that `known` has. Returns whether the table changed. */
+  merge(other: WriterTable, known?: WriterTable): boolean {
+    let isNew = false
+    for (const [writer, transfer] of other.entries()) {
+      if (isLater(transfer, known?.get(writer))) isNew = this.record(writer, transfer) || isNew
+    }
+    return isNew
+  }
+
+  write(into: ByteWriter): void {
+    const entries = [...this.entries()].sort(([a], [b]) => (a < b ? -1 : 1))
+    into.integer(entries.length)
+    for (const [writer, { generation, holder, progress }] of entries) {
+      into.text(writer)
+      into.integer(generation)
+      into.text(holder)
+      if (holder !== '') into.integer(progress)
+    }
+  }
+
+  /** Adds the output of {@link write} to this table, and returns the table. @throws {DecodeError} */
+  read(from: ByteReader): this {
+    let writer: string | undefined
+    for (let left = from.count('writer ids'); left > 0; left--) {
+      writer = from.nextText('a writer id', writer)
+      const generation = from.integer('the generation of a writer id', 1)
+      const holder = from.text('the holder of a writer id')
+      this.record(writer, {
+        generation,
+        holder,
+        progress: holder === '' ? 0 : from.integer('the progress of a writer'),
+      })
+    }
+    return this
+  }
+}
+
+/** Only a faulty peer can cause a tie. It is broken so that replicas converge even then. */
+function isLater(a: WriterTransfer, b: WriterTransfer | undefined): boolean {
+  if (b === undefined) return true
+  if (a.generation !== b.generation) return a.generation > b.generation
+  return a.holder === b.holder ? a.progress > b.progress : a.holder > b.holder
+}

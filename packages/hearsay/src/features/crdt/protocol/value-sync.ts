@@ -1,0 +1,362 @@
+import { HearsayError } from '../../../base/errors.ts'
+import { randomUint48 } from '../../../base/rng.ts'
+import { sha256 } from '../../../base/sha256.ts'
+import { SipHash } from '../../../base/siphash.ts'
+import { encodeUtf8 } from '../../../base/utf8.ts'
+import type { Env, PeerId } from '../../../core/env.ts'
+import type { UntypedReplica } from './types/replica.ts'
+import { DecodeError } from '../../../base/encoding/decode-error.ts'
+import type { CrdtReplicatorEvent, ValueProblem } from './events.ts'
+import {
+  type CrdtReplicatorMessage,
+  VALUES_TAGS,
+  type ValueDelta,
+  type ValueDigest,
+  type ValueHeader,
+  type ValueStatus,
+  type ValueSummary,
+} from './messages.ts'
+import { PieceError } from './pieces.ts'
+import type { CrdtReplicatorPorts, ValueJournal } from './ports.ts'
+import { type ValuePeer, ValuePeers } from './value-peers.ts'
+
+/** The time allowed for an exchange before it is repeated. It doubles with each try, as a large state takes longer. */
+const RETRY_MS = 1000
+const MAX_RETRY_MS = 64_000
+/** How long a delta is expected, unless the connection breaks: enough for 8 MiB at 5 Mbit/s. */
+const DELTA_TIMEOUT_MS = 15_000
+/** In strict mode, one in this many rounds does not rely on the short hash, because a member could make it collide. */
+const ROUNDS_PER_SUMMARY = 8
+const HASH = new SipHash(new Uint8Array(16))
+const NOTHING = new Uint8Array(0)
+
+/** The replicator's interface for a {@link ValueSync}. */
+export interface ValueSyncSetup {
+  readonly env: Env<CrdtReplicatorMessage, CrdtReplicatorEvent>
+  readonly ports: CrdtReplicatorPorts
+  readonly name: string
+  readonly replica: UntypedReplica
+  readonly journal: ValueJournal | undefined
+  /** Called after a peer's delta has changed the state. */
+  onRemoteChange(): void
+  /** Appends the local deltas that are still being batched to the journal. */
+  flush(): void
+}
+
+/**
+ * The exchanges between one replica and its peers. Each request carries a sequence number that the response echoes, so
+ * the replica knows up to which point it has a peer's state, and up to which point the peer has its own.
+ */
+export class ValueSync {
+  readonly name: string
+  readonly replica: UntypedReplica
+  readonly peers: ValuePeers
+  /** The rendezvous key under which the nodes that have the value open find each other. */
+  readonly interest: Uint8Array
+  isSynced = false
+  /** Whether the replica has synced except for its peers' drafts, so that it knows who holds spare writer ids. */
+  knowsLenders = false
+  isClosing = false
+  /** Whether peers are asked to confirm the deltas that they receive in an exchange. */
+  needsConfirmations = false
+  /** A peer that was able to take over has confirmed all that this replica had at this sequence number. */
+  handedOver = 0
+  /** The same, counting only durable peers. */
+  handedOverToDisk = 0
+  /** This replica has all that a synced peer had at this sequence number. */
+  pulledFromSynced = 0
+  /** The size of the last summary, in bytes. */
+  summaryBytes = 0
+  readonly #setup: ValueSyncSetup
+  /** Random, so that a response to an earlier replica of this node is not mistaken for one to this replica. */
+  readonly #firstSequence: number
+  #sequence: number
+  #hash: number | undefined
+  #rounds = 0
+  #hasSeenSyncedPeer = false
+  #hasEqualedSyncedPeer = false
+
+  constructor(setup: ValueSyncSetup) {
+    this.#setup = setup
+    this.name = setup.name
+    this.replica = setup.replica
+    this.peers = new ValuePeers(setup.ports)
+    this.interest = sha256(encodeUtf8(`value ${setup.name}`))
+    this.#firstSequence = randomUint48(() => setup.env.random())
+    this.#sequence = this.#firstSequence
+  }
+
+  /** Whether the replica keeps its state on a disk that works. */
+  get isDurable(): boolean {
+    return this.#setup.journal?.hasFailed === false
+  }
+
+  /** Whether this replica has heard from a synced peer, but has never had the state of one. */
+  get lacksSyncedState(): boolean {
+    return !this.isSynced && this.#hasSeenSyncedPeer && !this.#hasEqualedSyncedPeer && this.pulledFromSynced === 0
+  }
+
+  /** Returns a number that is greater than those of all earlier requests, and less than those of all later ones. */
+  nextSequence(): number {
+    return ++this.#sequence
+  }
+
+  /** Call after a local change. */
+  invalidate(): void {
+    this.#hash = undefined
+  }
+
+  /** Merges a delta, or skips it if that fails: anti-entropy then names the peer and the problem. */
+  tryMerge(delta: Uint8Array, relay?: PeerId): void {
+    // a relay has verified the signature, but it may not know the type, and so cannot check the content
+    const sender = relay === undefined ? undefined : this.#setup.ports.members.nameOf(relay)
+    problemOf(
+      () => this.#merge(delta, true),
+      (author) => author === sender && this.#reportForgery(sender),
+    )
+  }
+
+  /** Starts a round of anti-entropy. */
+  compare(peer: PeerId): void {
+    if (this.#setup.ports.signatures && ++this.#rounds % ROUNDS_PER_SUMMARY === 0) this.#sendSummary(peer, false)
+    else this.#sendDigest(peer, {})
+  }
+
+  /** Asks a member whether it has the value open, and whether the states are equal. */
+  query(peer: PeerId): void {
+    this.#sendDigest(peer, { request: this.nextSequence(), isQuery: true })
+  }
+
+  /** Fetches what a peer has, unless an exchange with it is in progress. */
+  pull(peer: ValuePeer): void {
+    if (this.#beginExchange(peer) && !this.#expectsDelta(peer)) this.#requestDelta(peer, false)
+  }
+
+  /** Asks a member to lend a writer id for this replica's draft. */
+  requestWriterId(peer: PeerId): void {
+    this.#sendSummary(peer, false)
+  }
+
+  /** Offers the state to the peers that have synced without this replica's draft. Call it once that is published. */
+  announceDraft(): void {
+    for (const peer of this.peers.live) {
+      if (peer.awaitsDraft) this.compare(peer.id)
+      peer.awaitsDraft = false
+    }
+  }
+
+  /** Asks a peer to fetch and confirm this replica's state, unless an exchange with it is in progress. */
+  push(peer: ValuePeer): void {
+    if (this.#beginExchange(peer)) this.#sendDigest(peer.id, { request: this.nextSequence() })
+  }
+
+  /** Returns whether an exchange with a peer has been started, and is not overdue yet. */
+  isExchanging(peer: ValuePeer): boolean {
+    return this.#setup.env.now() < peer.retryAt
+  }
+
+  onMessage(from: PeerId, message: CrdtReplicatorMessage): void {
+    if (message.tag === VALUES_TAGS.notOpen) return this.peers.onNotOpen(from)
+    const peer = this.peers.update(from, message)
+    if (message.kind !== this.replica.kind) return this.#onOtherKind(peer, message)
+    this.#hasSeenSyncedPeer ||= message.isSynced
+    const handle = (): void => {
+      if (message.tag === VALUES_TAGS.digest) this.#onDigest(peer, message)
+      else if (message.tag === VALUES_TAGS.status) this.#onStatus(peer, message)
+      else if (message.tag === VALUES_TAGS.summary) this.#onSummary(peer, message)
+      else this.#onDelta(peer, message)
+    }
+    const problem = problemOf(handle, () => this.#reportForgery(this.#setup.ports.members.nameOf(from)))
+    if (problem !== undefined) this.#reject(peer, problem)
+  }
+
+  /** The hash of the summary, which is equal for equal states. */
+  get #summaryHash(): number {
+    if (this.#hash === undefined) this.#summarize()
+    return this.#hash as number
+  }
+
+  get #header(): ValueHeader {
+    const { name, replica, isSynced } = this
+    const canTakeOver = !this.isClosing && this.#setup.journal?.hasFailed !== true
+    return {
+      name,
+      kind: replica.kind,
+      replica: replica.replica,
+      isSynced,
+      canTakeOver,
+      isDurable: this.isDurable,
+      hasDraft: replica.writerIds.hasDraft,
+    }
+  }
+
+  #merge(delta: Uint8Array, isBestEffort = false): void {
+    if (this.#setup.ports.signatures && this.isDurable) this.#setup.flush() // the delta may refer to unsaved pieces
+    if (delta.length === 0 || !this.replica.receive(delta, isBestEffort)) return
+    this.invalidate()
+    this.#setup.journal?.append(delta, this.replica)
+    this.#setup.onRemoteChange()
+  }
+
+  #reportForgery(sender: string | undefined): void {
+    this.#setup.ports.signatures?.reportForgery(sender, 'CRDT update')
+  }
+
+  #summarize(): Uint8Array {
+    const summary = this.replica.summary()
+    this.summaryBytes = summary.length
+    this.#hash ??= HASH.hash48(summary)
+    return summary
+  }
+
+  /** Returns an echoed sequence number if this replica has issued it, and otherwise 0. */
+  #own(sequence: number): number {
+    return sequence > this.#firstSequence && sequence <= this.#sequence ? sequence : 0
+  }
+
+  #beginExchange(peer: ValuePeer): boolean {
+    if (this.isExchanging(peer)) return false
+    peer.retryAt = this.#setup.env.now() + Math.min(RETRY_MS << Math.min(peer.tries++, 8), MAX_RETRY_MS)
+    return true
+  }
+
+  /** Responds, so that both nodes report the mismatch. */
+  #onOtherKind(peer: ValuePeer, { tag, kind, request }: ValueDigest | ValueStatus | ValueSummary | ValueDelta): void {
+    if (tag === VALUES_TAGS.status) peer.responded = Math.max(peer.responded, this.#own(request))
+    else this.#sendDiffers(peer.id, request)
+    this.#reject(peer, {
+      cause: 'type',
+      reason: `the peer has it open as ${kind}, but this node as ${this.replica.kind}`,
+    })
+  }
+
+  #onDigest(peer: ValuePeer, digest: ValueDigest): void {
+    const { hash, request, isQuery, isReply } = digest
+    if (hash === this.#summaryHash) {
+      this.#hasEqualedSyncedPeer ||= digest.isSynced
+      peer.problem = undefined
+      peer.awaitsDraft = this.replica.writerIds.hasDraft
+      this.#confirm(peer.id, request, true)
+    } else if (isQuery) this.#sendDiffers(peer.id, request)
+    else if (this.#expectsDelta(peer)) {
+      if (request >= (peer.deferredDigest?.request ?? 0)) peer.deferredDigest = digest
+    } else if (request !== 0 || !this.#isReceivingFirstState) this.#requestDelta(peer, isReply)
+  }
+
+  /** Every peer that was asked meanwhile would send the whole state again. */
+  get #isReceivingFirstState(): boolean {
+    return !this.isSynced && this.peers.live.some((peer) => this.#expectsDelta(peer))
+  }
+
+  #expectsDelta(peer: ValuePeer): boolean {
+    return this.#setup.env.now() < peer.expectsDeltaUntil
+  }
+
+  #requestDelta(peer: ValuePeer, isReply: boolean): void {
+    peer.expectsDeltaUntil = this.#setup.env.now() + DELTA_TIMEOUT_MS
+    this.#sendSummary(peer.id, isReply)
+  }
+
+  #onStatus(peer: ValuePeer, { request, hasMerged, isEqual, isSynced, canTakeOver }: ValueStatus): void {
+    const sequence = this.#own(request)
+    if (sequence > peer.responded) peer.canTakeOver = canTakeOver // its disk may have recovered
+    peer.responded = Math.max(peer.responded, sequence)
+    if (sequence === 0 || !hasMerged) return
+    peer.confirmed = Math.max(peer.confirmed, sequence)
+    if (canTakeOver) this.handedOver = Math.max(this.handedOver, sequence)
+    if (canTakeOver && peer.isDurable) this.handedOverToDisk = Math.max(this.handedOverToDisk, sequence)
+    if (isEqual) this.#onPulled(peer, sequence, isSynced)
+    peer.endExchange()
+  }
+
+  #onSummary(peer: ValuePeer, { hash, request: respondsTo, isReply, bytes: summary }: ValueSummary): void {
+    if (peer.hasDraft) this.replica.writerIds.lend(peer.replica)
+    peer.awaitsDraft = this.replica.writerIds.hasDraft
+    const isEqual = hash === this.#summaryHash && this.#setup.ports.signatures === undefined
+    const bytes = (isEqual ? undefined : this.replica.since(summary)) ?? NOTHING
+    const request = this.needsConfirmations ? this.nextSequence() : 0
+    const delta = { hash: this.#summaryHash, respondsTo, request, isReply, bytes }
+    this.#send(peer.id, { tag: VALUES_TAGS.delta, ...this.#header, ...delta })
+  }
+
+  #onDelta(peer: ValuePeer, { hash, respondsTo, request, isReply, isSynced, bytes }: ValueDelta): void {
+    const { deferredDigest } = peer
+    peer.expectsDeltaUntil = 0
+    peer.deferredDigest = undefined
+    this.#merge(bytes)
+    if (this.#own(respondsTo) === 0) return // it was computed for another replica, and may be incomplete for this one
+    this.#onPulled(peer, respondsTo, isSynced)
+    peer.fetched = Math.max(peer.fetched, respondsTo)
+    peer.endExchange()
+    const isEqual = hash === this.#summaryHash
+    this.#confirm(peer.id, request, isEqual)
+    if (!isReply && !isEqual) this.#sendDigest(peer.id, { isReply: true })
+    if (deferredDigest !== undefined) this.#onDigest(peer, deferredDigest)
+  }
+
+  #onPulled(peer: ValuePeer, sequence: number, isSynced: boolean): void {
+    if (isSynced) this.pulledFromSynced = Math.max(this.pulledFromSynced, sequence)
+    peer.pulled = Math.max(peer.pulled, sequence)
+    peer.isDraftMissing = peer.hasDraft
+    peer.responded = Math.max(peer.responded, sequence)
+    peer.problem = undefined
+  }
+
+  /** A durable replica confirms only what is on its disk. */
+  #confirm(to: PeerId, request: number, isEqual: boolean): void {
+    if (request === 0) return
+    const { journal } = this.#setup
+    const { isSynced, hasDraft } = this.#header // they describe the state that was compared
+    const send = (): void =>
+      this.#send(to, {
+        tag: VALUES_TAGS.status,
+        ...this.#header,
+        isSynced,
+        hasDraft,
+        request,
+        hasMerged: true,
+        isEqual,
+      })
+    if (journal === undefined) return send()
+    this.#setup.flush()
+    journal.whenSaved(send)
+  }
+
+  #reject(peer: ValuePeer, problem: Omit<ValueProblem, 'peer'>): void {
+    peer.problem = { ...problem, peer: peer.id }
+    this.#setup.env.emit({ type: 'value-rejected', name: this.name, ...peer.problem })
+  }
+
+  #sendDigest(to: PeerId, fields: Partial<Pick<ValueDigest, 'request' | 'isQuery' | 'isReply'>>): void {
+    const { request = 0, isQuery = false, isReply = false } = fields
+    this.#send(to, { tag: VALUES_TAGS.digest, ...this.#header, hash: this.#summaryHash, request, isQuery, isReply })
+  }
+
+  #sendDiffers(to: PeerId, request: number): void {
+    this.#send(to, { tag: VALUES_TAGS.status, ...this.#header, request, hasMerged: false, isEqual: false })
+  }
+
+  #sendSummary(to: PeerId, isReply: boolean): void {
+    const bytes = this.#summarize()
+    const summary = { hash: this.#summaryHash, request: this.nextSequence(), isReply, bytes }
+    this.#send(to, { tag: VALUES_TAGS.summary, ...this.#header, ...summary })
+  }
+
+  #send(to: PeerId, message: CrdtReplicatorMessage): void {
+    this.#setup.env.send(to, message, 'connection')
+  }
+}
+
+/** Runs `action`, and describes the error that it throws for a state that is malformed, too large or forged. */
+function problemOf(action: () => void, onForgery: (author: string) => void): Omit<ValueProblem, 'peer'> | undefined {
+  try {
+    action()
+    return undefined
+  } catch (error) {
+    if (error instanceof PieceError && error.isForgery) onForgery(error.author)
+    if (error instanceof PieceError) return { cause: 'signature', reason: error.message }
+    if (error instanceof DecodeError) return { cause: 'malformed', reason: error.message }
+    if (error instanceof HearsayError && error.code === 'ERR_TOO_LARGE') return { cause: 'size', reason: error.message }
+    throw error
+  }
+}

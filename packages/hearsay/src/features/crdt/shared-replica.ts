@@ -1,0 +1,241 @@
+import { HearsayError } from '../../base/errors.ts'
+import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import type { Crdt, CrdtState } from './protocol/types/crdt.ts'
+import { Escrow } from './protocol/types/escrow.ts'
+import type { CrdtReplica } from './protocol/types/replica.ts'
+import type { CrdtReplicator } from './protocol/crdt-replicator.ts'
+import type { HandoverFailure } from './protocol/events.ts'
+import type { Finding } from '../../transport/ports.ts'
+import { awaitReady, missingFindings } from '../../plugin-api/ready.ts'
+import { type CrdtOptions, type ReplicatedValueOwner, ReplicatedValue } from './replicated-value.ts'
+import { StrandedMonitor } from './stranded-monitor.ts'
+import type { ValueFolder } from './value-folder.ts'
+import { unconfirmedState } from './value-reports.ts'
+
+/** How long a closing replica waits for its disk after its time is up. Less than a `drain` hook has to report. */
+const DISK_GRACE_MS = 400
+
+/** A shared replica of any type. */
+export type UntypedSharedReplica = Omit<SharedReplica<never, unknown>, 'type' | 'folder' | 'openHandle'> & {
+  readonly type: { readonly kind: string }
+  readonly folder: Pick<ValueFolder<never>, 'path'> | undefined
+  openHandle(options: CrdtOptions): unknown
+}
+
+/** One CRDT replica, shared by all handles that this node has open under its name. */
+export class SharedReplica<S extends CrdtState<S>, Api> {
+  readonly type: Crdt<S, Api>
+  readonly folder: ValueFolder<S> | undefined
+  /** Resolves with the outcome of the handover, once the replica is closed. */
+  readonly result: Promise<UnconfirmedState | undefined>
+  /** Resolves when the replica is closed and its folder is unlocked. */
+  readonly released: Promise<void>
+  readonly #context: PluginContext
+  readonly #replicator: CrdtReplicator
+  readonly #name: string
+  readonly #replica: CrdtReplica<S, Api>
+  readonly #handles = new Set<ReplicatedValue<Api>>()
+  readonly #catchingUp: { readonly resolve: () => void; readonly reject: (error: Error) => void }[] = []
+  /** Callbacks to run once the replica's updates have a writer id. */
+  readonly #flushing: (() => void)[] = []
+  readonly #closed = deferred<HandoverFailure | undefined>()
+  readonly #overdue = deferred<void>()
+  /** Defined for an escrow counter. */
+  readonly #stranded: StrandedMonitor | undefined
+  #phase: 'open' | 'closing' | 'closed' = 'open'
+  #cancelDeadline = (): void => {}
+
+  constructor(
+    context: PluginContext,
+    replicator: CrdtReplicator,
+    name: string,
+    type: Crdt<S, Api>,
+    folder: ValueFolder<S> | undefined,
+  ) {
+    this.#context = context
+    this.#replicator = replicator
+    this.#name = name
+    this.type = type
+    this.folder = folder
+    this.#replica = replicator.open(
+      name,
+      type,
+      folder && { state: folder.state, pieces: folder.pieces, journal: folder },
+    )
+    const { value } = this.#replica
+    this.#stranded = value instanceof Escrow ? new StrandedMonitor(context, name, value) : undefined
+    this.released = this.#closed.promise.then(() => folder?.close())
+    this.result = this.#result()
+  }
+
+  get id(): string {
+    return this.#replica.replica
+  }
+
+  get isOpen(): boolean {
+    return this.#phase === 'open'
+  }
+
+  get #isSynced(): boolean {
+    return this.#replicator.isSynced(this.#name)
+  }
+
+  get subject(): string {
+    return `value "${this.#name}"`
+  }
+
+  get missing(): readonly string[] {
+    return this.#replicator.missing(this.#name)
+  }
+
+  get finding(): Finding | undefined {
+    if (!this.isOpen) return undefined
+    return this.#isSynced ? this.#stranded?.finding : missingFindings(this)[0]
+  }
+
+  openHandle(options: CrdtOptions): ReplicatedValue<Api> {
+    const owner: ReplicatedValueOwner<Api> = {
+      host: this.#context.host,
+      createValue: (assertOpen: () => void) => this.#createValue(assertOpen),
+      ready: (pending, limits) => awaitReady(this.#context, this, pending, limits),
+      flush: () => this.#flush(),
+      onClose: (handle: ReplicatedValue<Api>, leave: LeaveOptions) => this.#release(handle, leave),
+    }
+    const handle = new ReplicatedValue(owner, this.#name, this.id, options)
+    this.#handles.add(handle)
+    return handle
+  }
+
+  onChange(): void {
+    for (const handle of this.#handles) handle.notify()
+    if (this.isOpen && this.#isSynced) this.#stranded?.schedule()
+  }
+
+  onPublished(): void {
+    for (const resolve of this.#flushing.splice(0)) resolve()
+  }
+
+  onCaughtUp(error?: Error): void {
+    if (this.isOpen && error === undefined) this.#stranded?.schedule()
+    for (const { resolve, reject } of this.#catchingUp.splice(0)) {
+      if (error === undefined) resolve()
+      else reject(error)
+    }
+  }
+
+  onClosed(failure: HandoverFailure | undefined): void {
+    this.#phase = 'closed'
+    this.#stranded?.stop()
+    this.#closed.resolve(failure)
+    this.onPublished()
+  }
+
+  /** Closes all handles, and hands the state over until the signal aborts. */
+  drain(signal: AbortSignal): void {
+    // a durable state survives without a successor, so it does not delay the leave in the hope of one
+    this.#handOver(this.folder?.hasFailed !== false, undefined, signal)
+  }
+
+  /** Closes the replica now. */
+  abort(): void {
+    this.#closeHandles()
+    if (this.#phase !== 'closed') this.#context.run(() => this.#replicator.abort(this.#name))
+  }
+
+  #createValue(assertOpen: () => void): Api {
+    const replica = this.#replica
+    const isSynced = (): boolean => this.#isSynced
+    const assertWritable = (): void => {
+      assertOpen()
+      if (this.folder?.failure !== undefined) throw this.folder.failure
+    }
+    const apply = (delta: S): void => {
+      assertWritable()
+      this.#context.run(() => replica.update(delta))
+    }
+    return new this.type({
+      replica: replica.replica,
+      get writer() {
+        return replica.writer
+      },
+      clock: replica.clock,
+      state: replica.state,
+      get isSynced() {
+        return isSynced()
+      },
+      assertWritable,
+      apply,
+      publish: () => replica.writerIds.hasDraft && this.#context.run(() => replica.publish()),
+    })
+  }
+
+  async catchUp(): Promise<void> {
+    if (!this.isOpen) return
+    await new Promise<void>((resolve, reject) => {
+      this.#catchingUp.push({ resolve, reject })
+      this.#context.run(() => this.#replicator.catchUp(this.#name))
+    })
+  }
+
+  async #flush(): Promise<void> {
+    const { folder } = this
+    if (folder === undefined)
+      throw new HearsayError('ERR_UNSUPPORTED', `value "${this.#name}" is not durable: open it with the durable option`)
+    if (this.#replica.writerIds.hasDraft) await new Promise<void>((resolve) => this.#flushing.push(resolve))
+    this.#context.run(() => this.#replicator.flush())
+    await new Promise<void>((resolve) => folder.whenSaved(resolve))
+    if (folder.failure !== undefined) throw folder.failure
+  }
+
+  async #release(handle: ReplicatedValue<Api>, options: LeaveOptions): Promise<UnconfirmedState | undefined> {
+    this.#handles.delete(handle)
+    if (!this.isOpen) return this.result
+    if (this.#handles.size > 0) return undefined
+    this.#handOver(false, options.timeoutMs ?? DEFAULT_LEAVE_TIMEOUT_MS, options.signal)
+    const state = await this.result
+    if (state !== undefined)
+      this.#context.warn({ code: 'ERR_UNCONFIRMED', message: state.message, peer: `crdt ${state.name}` })
+    return state
+  }
+
+  #closeHandles(): void {
+    if (this.isOpen) this.#phase = 'closing'
+    this.#stranded?.stop()
+    for (const handle of [...this.#handles]) void handle.close()
+  }
+
+  #handOver(waitsForSuccessor: boolean, timeoutMs: number | undefined, signal: AbortSignal | undefined): void {
+    const { host } = this.#context
+    this.#closeHandles()
+    this.#cancelDeadline()
+    const onDeadline = (): void => {
+      this.abort()
+      host.schedule(DISK_GRACE_MS, () => this.#overdue.resolve())
+    }
+    const cancelTimer = timeoutMs === undefined ? undefined : host.schedule(timeoutMs, onDeadline)
+    signal?.addEventListener('abort', onDeadline)
+    this.#cancelDeadline = () => {
+      cancelTimer?.()
+      signal?.removeEventListener('abort', onDeadline)
+    }
+    if (this.#phase !== 'closed') this.#context.run(() => this.#replicator.close(this.#name, waitsForSuccessor))
+    if (signal?.aborted === true) onDeadline()
+  }
+
+  async #result(): Promise<UnconfirmedState | undefined> {
+    const failure = await this.#closed.promise
+    await Promise.race([this.released, this.#overdue.promise])
+    this.#cancelDeadline()
+    const isOnDisk = this.folder?.isSaved ?? false
+    return failure && unconfirmedState(this.#name, failure, { isOnDisk, isEscrow: this.#stranded !== undefined })
+  }
+}
+
+function deferred<T>(): { readonly promise: Promise<T>; resolve(value: T): void } {
+  let resolve: (value: T) => void = () => {}
+  const promise = new Promise<T>((settle) => {
+    resolve = settle
+  })
+  return { promise, resolve }
+}

@@ -1,0 +1,271 @@
+import { badOption, errorMessage, HearsayError } from '../../base/errors.ts'
+import { crc32 } from '../../codec/index.ts'
+import type { StorageWrite } from '../../core/record-storage.ts'
+import type { Steps } from '../../core/steps.ts'
+import type { ClosableStorage } from '../../host/host.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { type Crdt, type CrdtState, decodeState, encodeState } from './protocol/types/crdt.ts'
+import { ByteReader } from '../../base/encoding/byte-reader.ts'
+import { ByteWriter } from '../../base/encoding/byte-writer.ts'
+import { DecodeError } from '../../base/encoding/decode-error.ts'
+import { PieceSet } from './protocol/piece-set.ts'
+import { encodePieces, PieceError, verifyPieces } from './protocol/pieces.ts'
+import type { ValueJournal } from './protocol/ports.ts'
+import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
+import { runInTurns } from '../../plugin-api/turn.ts'
+
+/** The version of the format that docs/reference/wire.md describes. */
+const FORMAT_VERSION = 1
+/** The version in strict mode, in which the rows hold signed pieces. */
+const SIGNED_VERSION = 2
+const HEADER_KEY = '\0crdt'
+const CHECKSUM_BYTES = 4
+/** The approximate storage overhead of a row, in bytes. */
+const ROW_COST = 64
+/** The log is replaced by a snapshot once it is larger than both this and the last snapshot. */
+const MIN_COMPACTION_BYTES = 65_536
+
+/** Identifies the value that a folder belongs to, and the rows that hold its state. */
+interface Header {
+  version: number
+  readonly name: string
+  readonly kind: string
+  /** The number of the first row, which is the snapshot if there is one. The later rows are deltas. */
+  first: number
+  /** The number of the last row, plus one. */
+  next: number
+}
+
+/** The state of a CRDT in a data folder: a snapshot, followed by a log of deltas. */
+export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
+  readonly path: string
+  /** The state that was read. The replica updates it in place. */
+  readonly state: S
+  /** In strict mode, the signed pieces of that state. */
+  readonly pieces: PieceSet<S> | undefined
+  /** The error of the storage, while it fails. */
+  failure: HearsayError | undefined
+  readonly #context: PluginContext
+  readonly #storage: ClosableStorage
+  readonly #header: Header
+  readonly #waiting: { readonly writes: number; readonly callback: () => void }[] = []
+  #snapshotBytes = 0
+  #logBytes = 0
+  #writes = 0
+  #savedWrites = 0
+  /** The replica, if it has changed while the storage was failing. */
+  #unsaved: { encode(): Uint8Array } | undefined
+  #closing: Promise<void> | undefined
+
+  /**
+   * Reads a folder, or creates it. A folder that is refused is left as it is.
+   * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT`, `ERR_UNSUPPORTED`, or an error of `host.openStorage`.
+   */
+  static async open<S extends CrdtState<S>>(
+    context: PluginContext,
+    path: string,
+    name: string,
+    type: Crdt<S, unknown>,
+  ): Promise<ValueFolder<S>> {
+    let folder: ValueFolder<S> | undefined
+    const storage = await context.host.openStorage(path, (error) => folder && folder.#fail(error))
+    try {
+      const opened = new ValueFolder(context, path, storage, name, type)
+      folder = opened
+      const pause = (): Promise<void> => new Promise((resolve) => context.host.defer(resolve))
+      await runInTurns(context.host, opened.#load(type), pause)
+      await new Promise<void>((resolve) => opened.whenSaved(resolve))
+      if (opened.failure !== undefined) throw opened.failure
+      return opened
+    } catch (error) {
+      await storage.close?.()
+      if (error instanceof PieceError && !error.isForgery)
+        throw badOption(`cannot read the folder ${path}: ${error.message}; add its operator or allow-list entry`)
+      if (!(error instanceof DecodeError || error instanceof PieceError)) throw error
+      const advice = 'restore a backup, or move the folder away to sync the value from a peer'
+      throw new HearsayError(
+        'ERR_CORRUPT',
+        `the folder ${path} of value "${name}" is damaged (${error.message}): ${advice}`,
+      )
+    }
+  }
+
+  private constructor(
+    context: PluginContext,
+    path: string,
+    storage: ClosableStorage,
+    name: string,
+    type: Crdt<S, unknown>,
+  ) {
+    this.#context = context
+    this.path = path
+    this.#storage = storage
+    this.state = new type.State()
+    const stored = readHeader(storage, path)
+    const pieces = context.trust && new PieceSet(type, { signatures: context.trust, name })
+    const version = pieces ? SIGNED_VERSION : FORMAT_VERSION
+    this.pieces = pieces
+    this.#header = stored ?? { version, name, kind: type.kind, first: 0, next: 0 }
+    if (this.#header.version > version)
+      throw new HearsayError('ERR_UNSUPPORTED', `the folder ${path} was written in strict mode: set the strict option`)
+    if (stored === undefined) this.#write([])
+    else if (stored.name !== name || stored.kind !== type.kind)
+      throw badOption(
+        `the folder ${path} holds the value "${stored.name}" (${stored.kind}), not "${name}" (${type.kind}): give each value its own folder`,
+      )
+  }
+
+  *#load(type: Crdt<S, unknown>): Steps {
+    const [storage, pieces] = [this.#storage, this.pieces]
+    const version = pieces ? SIGNED_VERSION : FORMAT_VERSION
+    for (let row = this.#header.first; row < this.#header.next; row++) {
+      const bytes = verified(storage.get(keyOf(row)), `row ${row}`)
+      if (pieces === undefined || this.#header.version < version) this.state.merge(decodeState(type, bytes))
+      else pieces.add(yield* verifyPieces(pieces.scope, bytes), (delta) => this.state.merge(delta))
+      if (row === this.#header.first) this.#snapshotBytes = bytes.length
+      else this.#logBytes += bytes.length + ROW_COST
+    }
+    if (pieces === undefined || this.#header.version === version) return
+    // The piece has no author, so that the equal states of several folders are kept once.
+    const snapshot = encodePieces([pieces.sign({ author: '', first: 0, last: 0, delta: encodeState(this.state) })])
+    this.#header.version = version
+    this.#logBytes = Number.POSITIVE_INFINITY
+    this.append(snapshot, { encode: () => snapshot })
+  }
+
+  get hasFailed(): boolean {
+    return this.failure !== undefined
+  }
+
+  /** Whether all deltas so far are on disk. */
+  get isSaved(): boolean {
+    return !this.hasFailed && this.#savedWrites === this.#writes
+  }
+
+  append(delta: Uint8Array, replica: { encode(): Uint8Array }): void {
+    this.#unsaved = this.hasFailed ? replica : undefined
+    if (this.hasFailed) return
+    const header = this.#header
+    const batch: StorageWrite[] = []
+    let bytes = delta
+    this.#logBytes += delta.length + ROW_COST
+    if (this.#logBytes > Math.max(this.#snapshotBytes, MIN_COMPACTION_BYTES)) {
+      for (; header.first < header.next; header.first++) batch.push([keyOf(header.first), undefined])
+      bytes = replica.encode()
+      this.#snapshotBytes = bytes.length
+      this.#logBytes = 0
+    }
+    batch.push([keyOf(header.next++), withChecksum(bytes)])
+    this.#write(batch)
+  }
+
+  whenSaved(callback: () => void): void {
+    if (this.hasFailed || this.isSaved) callback()
+    else this.#waiting.push({ writes: this.#writes, callback })
+  }
+
+  /** Resolves when the deltas are on disk or the storage has failed, and the folder is unlocked. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  async #close(): Promise<void> {
+    try {
+      await this.#storage.close?.()
+    } catch (error) {
+      this.#fail(error)
+    }
+    if (this.hasFailed) this.#context.use(diskMonitor()).clear(this.path)
+    if (this.#waiting.length === 0) return
+    this.failure = new HearsayError('ERR_CLOSED', `value "${this.#header.name}" was closed before it was saved`)
+    this.#release(Number.POSITIVE_INFINITY)
+  }
+
+  #write(batch: readonly StorageWrite[]): void {
+    const writes = ++this.#writes
+    try {
+      this.#storage.write([...batch, [HEADER_KEY, encodeHeader(this.#header)]], () => {
+        this.#savedWrites = writes
+        this.#release(writes)
+      })
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  #release(savedWrites: number): void {
+    const due = this.#waiting.splice(0, this.#waiting.findLastIndex(({ writes }) => writes <= savedWrites) + 1)
+    for (const { callback } of due) this.#context.run(callback)
+  }
+
+  #fail(cause: unknown): void {
+    const code = cause instanceof HearsayError && cause.code === 'ERR_DISK_FULL' ? cause.code : 'ERR_FILE'
+    const problem = `the storage of value "${this.#header.name}" failed: ${errorMessage(cause)}`
+    this.failure = new HearsayError(code, `${problem}; it accepts no updates until the disk works again`, { cause })
+    this.#context.warn({ code, message: this.failure.message, peer: this.path })
+    this.#context.use(diskMonitor()).report(`value "${this.#header.name}"`, this.path, cause, () => this.#recover())
+    this.#release(Number.POSITIVE_INFINITY)
+  }
+
+  /** Repeats the writes that have failed, and saves the later changes as a snapshot. */
+  async #recover(): Promise<void> {
+    const { failure } = this
+    await this.#storage.retry?.()
+    if (this.failure !== failure || this.#closing !== undefined) return
+    this.failure = undefined
+    if (this.#unsaved === undefined) return
+    this.#logBytes = Number.POSITIVE_INFINITY
+    this.append(new Uint8Array(0), this.#unsaved)
+  }
+}
+
+function keyOf(row: number): string {
+  return `\0crdt/${row.toString(16).padStart(14, '0')}`
+}
+
+function encodeHeader({ version, name, kind, first, next }: Header): Uint8Array {
+  const writer = new ByteWriter()
+  writer.integer(version)
+  writer.text(name)
+  writer.text(kind)
+  writer.integer(first)
+  writer.integer(next)
+  return withChecksum(writer.toBytes())
+}
+
+/** Returns undefined for an empty folder. Every format version begins with its number, and ends with the checksum. */
+function readHeader(storage: ClosableStorage, path: string): Header | undefined {
+  const bytes = storage.get(HEADER_KEY)
+  if (bytes === undefined) {
+    const [first] = storage.entries('')
+    if (first === undefined) return undefined
+    if (!first[0].startsWith(HEADER_KEY))
+      throw badOption(`the folder ${path} holds a store or other data, not a CRDT: give each value its own folder`)
+  }
+  const reader = new ByteReader(verified(bytes, 'the header'))
+  const version = reader.integer('the format version', 1)
+  if (version > SIGNED_VERSION)
+    throw new HearsayError(
+      'ERR_UNSUPPORTED',
+      `the folder ${path} has format version ${version}, but this version of hearsay reads only up to ${SIGNED_VERSION}: upgrade hearsay`,
+    )
+  const [name, kind, first] = [reader.text('the name'), reader.text('the type'), reader.integer('the first row')]
+  return { version, name, kind, first, next: reader.integer('the next row', first) }
+}
+
+function withChecksum(bytes: Uint8Array): Uint8Array {
+  const row = new Uint8Array(bytes.length + CHECKSUM_BYTES)
+  row.set(bytes)
+  new DataView(row.buffer).setUint32(bytes.length, crc32(bytes))
+  return row
+}
+
+/** Returns a row without its checksum. @throws {DecodeError} */
+function verified(row: Uint8Array | undefined, label: string): Uint8Array {
+  if (row === undefined) throw new DecodeError(`${label} is missing`, 0)
+  const end = row.length - CHECKSUM_BYTES
+  if (end < 0 || new DataView(row.buffer, row.byteOffset).getUint32(end) !== crc32(row.subarray(0, end)))
+    throw new DecodeError(`${label} has a wrong checksum`, 0)
+  return new Uint8Array(row.buffer, row.byteOffset, end) // `slice` would not copy from a Buffer
+}

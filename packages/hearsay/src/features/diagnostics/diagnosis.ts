@@ -1,0 +1,120 @@
+import { badOption, checkString, HearsayError } from '../../base/errors.ts'
+import type { PeerId } from '../../core/env.ts'
+import type { SeedSource } from '../../host/seed-source.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { copyPayload } from '../../plugin-api/payload.ts'
+import { type QueryEngine, type QueryOptions, type RunningQuery, validateQueryOptions } from '../serf/index.ts'
+import type { MemberHistory } from './history-api.ts'
+import type { JoinRefusals } from './join-refusals.ts'
+import type { MemberHistoryLog } from './member-history-log.ts'
+import { OPINION, SURVEY, VIEW } from './responders.ts'
+
+/** Whether a seed resolves and is in the cluster. */
+export interface SeedState {
+  /** The seed as configured: `host:port` or a discovery source. */
+  readonly seed: string
+  /** The number of addresses that the seed resolves to, including this node's own. */
+  readonly addresses: number
+  /** Whether any of those addresses belongs to a live member, including this node. */
+  readonly isMember: boolean
+}
+
+/**
+ * Diagnostics behind the `hearsay why` and `hearsay doctor` commands. Available as `node.diagnosis`.
+ *
+ * @example
+ * const { entries } = node.diagnosis.history('web-3')
+ */
+export class Diagnosis {
+  readonly #context: PluginContext
+  readonly #queries: QueryEngine
+  readonly #history: MemberHistoryLog
+  readonly #refusals: JoinRefusals
+
+  /** @internal */
+  constructor(context: PluginContext, queries: QueryEngine, history: MemberHistoryLog, refusals: JoinRefusals) {
+    this.#context = context
+    this.#queries = queries
+    this.#history = history
+    this.#refusals = refusals
+  }
+
+  /** The node's current time, in milliseconds since the Unix epoch. */
+  get now(): number {
+    return this.#context.host.wallClock()
+  }
+
+  /** Whether {@link ask} is available. It requires the `serf` dialect. */
+  get canAsk(): boolean {
+    return this.#context.settings.dialect === 'serf'
+  }
+
+  /** The names of the live members that still did not list this node as a member at a second state exchange. */
+  get refusedBy(): readonly string[] {
+    return this.#refusals.members
+  }
+
+  /** The names of the members that have a history on this node. */
+  get knownMembers(): readonly string[] {
+    return this.#history.names
+  }
+
+  /**
+   * Returns this node's history of a member. The history of an unknown member is empty.
+   *
+   * @example
+   * for (const { at, type } of node.diagnosis.history('web-3').entries) console.log(new Date(at), type)
+   */
+  history(name: string): MemberHistory {
+    return this.#history.get(checkString('a member name', name))
+  }
+
+  /**
+   * Sends a built-in diagnostic query to all hearsay nodes, including this one. It is not emitted to applications. Serf
+   * agents receive it but do not respond.
+   *
+   * @returns An async iterator of responses with JSON payloads.
+   * @throws {HearsayError} `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_CLOSED`.
+   * @example
+   * for await (const { from } of node.diagnosis.ask('_hearsay_survey', new Uint8Array(), { ack: false })) console.log(from)
+   */
+  ask(query: typeof SURVEY | typeof VIEW | typeof OPINION, payload: Uint8Array, options: QueryOptions): RunningQuery {
+    const { node } = this.#context
+    this.#context.assertOpen()
+    if (![SURVEY, VIEW, OPINION].includes(query)) throw badOption(`the query must be ${SURVEY}, ${VIEW} or ${OPINION}`)
+    validateQueryOptions(query, options)
+    if (this.canAsk) return this.#queries.sendUnchecked(query, copyPayload(payload), options)
+    const advice = 'queries require the serf dialect'
+    throw new HearsayError('ERR_UNSUPPORTED', `${node.name} cannot query other members: ${advice}`)
+  }
+
+  /**
+   * Resolves each configured seed and reports whether it is in the cluster.
+   *
+   * @example
+   * const unjoined = (await node.diagnosis.seeds()).filter((seed) => !seed.isMember)
+   */
+  seeds(): Promise<readonly SeedState[]> {
+    const { membership, node } = this.#context
+    const liveAddresses = new Set(
+      node
+        .members()
+        .filter(({ status }) => status === 'alive' || status === 'suspect')
+        .map(({ address }) => address),
+    )
+    return Promise.all(
+      membership.seeds.map(async (seed) => {
+        const peers = await this.#resolveSeed(seed)
+        const isMember = peers.some((peer) => liveAddresses.has(membership.addressOf(peer)))
+        return { seed: seed.text, addresses: peers.length, isMember }
+      }),
+    )
+  }
+
+  async #resolveSeed(seed: SeedSource): Promise<readonly PeerId[]> {
+    const { membership } = this.#context
+    const hosts = await seed.find().catch(() => [])
+    const found = hosts.map(({ host, port }) => membership.resolve(host, port).catch(() => [] as readonly PeerId[]))
+    return (await Promise.all(found)).flat()
+  }
+}

@@ -1,0 +1,72 @@
+import type { Plugin, PluginContext } from '../../node/plugin.ts'
+import { accrual } from '../accrual/index.ts'
+import { partition } from '../partition/index.ts'
+import { rpc } from '../rpc/index.ts'
+import { queryEngine } from '../serf/index.ts'
+import { Diagnosis } from './diagnosis.ts'
+import { JoinRefusals } from './join-refusals.ts'
+import { MemberHistoryLog } from './member-history-log.ts'
+import { handleDiagnosticQueries, REPORT, respondWithReport } from './responders.ts'
+
+export type { Diagnosis } from './diagnosis.ts'
+export type * from './history-api.ts'
+
+/** What {@link diagnostics} adds to a node. */
+export interface DiagnosticsApi {
+  /** Diagnostics: this node's history of each member, the state of its seeds, and queries for other members' views. */
+  readonly diagnosis: Diagnosis
+}
+
+/**
+ * The default plugin behind `hearsay why` and `hearsay doctor`. It records what this node observes about each member,
+ * and answers other members' diagnostic queries.
+ */
+export function diagnostics(): Plugin<DiagnosticsApi> {
+  return {
+    name: 'diagnostics',
+    setup(context) {
+      const queries = context.use(queryEngine())
+      const refusals = new JoinRefusals(context)
+      const history = recordHistory(context, refusals)
+      handleDiagnosticQueries(queries, context, history, context.use(partition()).partition)
+      // Not during setup, because that would install rpc early, and change the order of the leave hooks.
+      context.hook('start', () => {
+        context.use(rpc()).handle(REPORT, (payload) => respondWithReport(context, history, payload))
+      })
+      return { diagnosis: new Diagnosis(context, queries, history, refusals) }
+    },
+  }
+}
+
+function recordHistory(context: PluginContext, refusals: JoinRefusals): MemberHistoryLog {
+  const { node, host, membership } = context
+  const { heartbeats } = context.use(accrual())
+  const history = new MemberHistoryLog(
+    node.name,
+    () => host.wallClock(),
+    (name) => membership.peerOf(name),
+  )
+  // Sampling on each probe avoids a separate timer.
+  const samplePhi = (): void => {
+    if (heartbeats === undefined) return
+    for (const peer of heartbeats.layer.watched()) {
+      const name = membership.nameOf(peer)
+      if (name !== undefined) history.onPhi(name, heartbeats.layer.phi(peer) ?? 0)
+    }
+  }
+  context.onEvent((event) => history.onEvent(event))
+  membership.swim.layer.onDetection((event) => {
+    if (event.type === 'peer-table') return refusals.onTable(event)
+    history.onDetection(event)
+    if (event.type === 'probe-failed') samplePhi()
+  })
+  membership.swim.on('probed', (event) => {
+    history.onProbed(event)
+    samplePhi()
+  })
+  heartbeats?.on('accrual-suspect', ({ peer, phi, threshold }) => {
+    const name = membership.nameOf(peer)
+    if (name !== undefined) history.onSilence(name, phi, threshold)
+  })
+  return history
+}

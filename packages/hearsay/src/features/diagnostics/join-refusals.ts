@@ -1,0 +1,40 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import type { PeerTableEvent } from '../../membership/swim/detection-events.ts'
+
+const MAX_MEMBERS = 64
+/** A peer merges this node's table after it has responded with its own. This is how long that may take. */
+const MERGE_MS = 1000
+
+/**
+ * Detects members that respond to a join but do not admit this node. memberlist does not report that to the joiner: a
+ * Consul agent of another datacenter, for example, just leaves the node out of its table.
+ */
+export class JoinRefusals {
+  readonly #context: PluginContext
+  /** The members whose latest table lacked this node: since when, and whether they have had time to add it. */
+  readonly #unlisted = new BoundedMap<string, { readonly since: number; readonly isRefusal: boolean }>(MAX_MEMBERS)
+
+  constructor(context: PluginContext) {
+    this.#context = context
+    context.membership.swim.on('member-gone', ({ member }) => void this.#unlisted.delete(member.node))
+  }
+
+  /** The names of the live members that have not added this node to their tables after a state exchange. */
+  get members(): string[] {
+    return [...this.#unlisted.keys()].filter((name) => this.#unlisted.get(name)?.isRefusal).toSorted()
+  }
+
+  onTable({ peer, listsSelf }: PeerTableEvent): void {
+    const { host, membership } = this.#context
+    const name = membership.nameOf(peer)
+    if (name === undefined) return
+    if (listsSelf) return void this.#unlisted.delete(name)
+    const since = this.#unlisted.get(name)?.since ?? host.now()
+    const isRefusal = host.now() - since >= MERGE_MS
+    this.#unlisted.set(name, { since, isRefusal })
+    if (!isRefusal) return
+    const message = `${name} does not list this node as a member after a state exchange, so it has probably refused it: check its log`
+    this.#context.warn({ code: 'ERR_JOIN_REFUSED', message, peer: membership.addressOf(peer) })
+  }
+}

@@ -1,0 +1,140 @@
+import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
+import type { BaseNode } from '../../node/base-node.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { VERSION } from '../../node/version.ts'
+import type { Partition } from '../partition/index.ts'
+import type { QueryEngine } from '../serf/index.ts'
+import type { MemberHistoryLog } from './member-history-log.ts'
+import { groupOf, viewDigest } from './view-digest.ts'
+
+/** The query for a node's status and a digest of its member list. */
+export const SURVEY = '_hearsay_survey'
+/** The query for a page of a node's member list. The payload comes from {@link viewRequest}. */
+export const VIEW = '_hearsay_view'
+/** The query for a node's status and history of the member named in the payload. */
+export const OPINION = '_hearsay_opinion'
+/** The request method for a node's status and last probe of some members. The payload is a JSON array of their names. */
+export const REPORT = 'hearsay.members.describe'
+/** The maximum number of members that a request for {@link REPORT} names. */
+export const MAX_REPORTED = 32
+const RECENT_PROBES = 8
+
+/**
+ * Registers the handlers for the diagnostic queries. Responses are JSON, because they are rare and later versions
+ * must be able to read them. A response never exceeds `maxBytes`.
+ */
+export function handleDiagnosticQueries(
+  queries: QueryEngine,
+  context: PluginContext,
+  history: MemberHistoryLog,
+  partition: Partition | undefined,
+): void {
+  const { node, host } = context
+  const startedAt = host.wallClock()
+  queries.handle(SURVEY, (_payload, maxBytes) => {
+    const survey = buildSurvey(context, startedAt, partition)
+    const names = node.stats().relayed.map(({ member }) => member)
+    return encodeLargestPrefix(names, (relayed) => ({ ...survey, relayed }), maxBytes)
+  })
+  queries.handle(VIEW, (payload, maxBytes) => respondWithView(node, payload, maxBytes))
+  queries.handle(OPINION, (payload, maxBytes) => respondWithOpinion(node, history, payload, maxBytes))
+}
+
+/**
+ * Encodes a request for a page of a member list.
+ *
+ * @param groups - The digest groups to include.
+ * @param after - The last member name of the previous page.
+ */
+export function viewRequest(groups: readonly number[], after: string): Uint8Array {
+  const request = Uint8Array.of(0, 0, 0, 0, ...encodeUtf8(after))
+  new DataView(request.buffer).setUint32(
+    0,
+    groups.reduce((bits, group) => bits | (1 << group), 0),
+  )
+  return request
+}
+
+function buildSurvey(
+  { node, host, keyring }: PluginContext,
+  startedAt: number,
+  partition: Partition | undefined,
+): object {
+  const at = host.wallClock()
+  return {
+    view: viewDigest(node.members()),
+    version: VERSION,
+    at,
+    upMs: at - startedAt,
+    health: node.health,
+    lagMs: Math.round(node.stats().eventLoopLagMs),
+    keys: (keyring?.fingerprints ?? []).slice(0, MAX_KEYS),
+    quorumStatus: partition?.view.quorumStatus ?? null,
+  }
+}
+
+/** A keyring has two or three keys during a rotation. */
+const MAX_KEYS = 8
+
+function respondWithView(node: BaseNode, payload: Uint8Array, maxBytes: number): Uint8Array | undefined {
+  if (payload.length < 4) return undefined
+  const bits = new DataView(payload.buffer, payload.byteOffset).getUint32(0)
+  const after = decodeUtf8(payload, 4)
+  const selected = node.members().filter(({ name }) => name > after && (bits & (1 << groupOf(name))) !== 0)
+  const members = selected.map(({ name, status, incarnation }) => [name, status, incarnation])
+  return encodeLargestPrefix(members, (some) => ({ members: some, more: some.length < members.length }), maxBytes)
+}
+
+/** Responds with the named members, and with those that this node has probed last. */
+export function respondWithReport(
+  { node, host }: PluginContext,
+  history: MemberHistoryLog,
+  payload: Uint8Array,
+): string {
+  const { relayed } = node.stats()
+  const describe = (name: string) => ({
+    status: node.member(name)?.status ?? null,
+    lastAck: history.get(name).lastAck,
+    via: relayed.find(({ member }) => member === name)?.via,
+  })
+  const members = (JSON.parse(decodeUtf8(payload)) as string[]).slice(0, MAX_REPORTED).map(describe)
+  const acks = node.members().flatMap(({ name }) => {
+    const { lastAck } = history.get(name)
+    return lastAck === null ? [] : [{ name, ...lastAck }]
+  })
+  const probes = acks.sort((a, b) => b.at - a.at).slice(0, RECENT_PROBES)
+  return JSON.stringify({ at: host.wallClock(), members, probes })
+}
+
+/** Responds with the member's local status and its most recent history entries. */
+function respondWithOpinion(
+  node: BaseNode,
+  history: MemberHistoryLog,
+  payload: Uint8Array,
+  maxBytes: number,
+): Uint8Array | undefined {
+  const name = decodeUtf8(payload)
+  const { status = null, incarnation = 0 } = node.member(name) ?? {}
+  const entries = history.get(name).entries.toReversed()
+  return encodeLargestPrefix(entries, (some) => ({ status, incarnation, entries: some.toReversed() }), maxBytes)
+}
+
+/** Encodes a response with the longest prefix of `items` that fits. */
+function encodeLargestPrefix<T>(
+  items: readonly T[],
+  response: (some: readonly T[]) => object,
+  maxBytes: number,
+): Uint8Array | undefined {
+  let [low, high] = [0, items.length]
+  while (low < high) {
+    const middle = Math.ceil((low + high) / 2)
+    if (encodeIfFits(response(items.slice(0, middle)), maxBytes) === undefined) high = middle - 1
+    else low = middle
+  }
+  return encodeIfFits(response(items.slice(0, low)), maxBytes)
+}
+
+function encodeIfFits(response: object, maxBytes: number): Uint8Array | undefined {
+  const bytes = encodeUtf8(JSON.stringify(response))
+  return bytes.length <= maxBytes ? bytes : undefined
+}

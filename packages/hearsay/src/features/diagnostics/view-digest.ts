@@ -1,0 +1,47 @@
+import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
+import { toHex } from '../../base/hex.ts'
+import { sha256 } from '../../base/sha256.ts'
+import { encodeUtf8 } from '../../base/utf8.ts'
+import { crc32 } from '../../codec/index.ts'
+import type { Member, MemberStatus } from '../../node/api.ts'
+
+/** The number of groups that members are hashed into, so that only differing groups need to be transferred. */
+export const GROUPS = 32
+/** The digest size per group. Across all groups, about one comparison in 10^8 has a collision. */
+const DIGEST_BYTES = 4
+
+/**
+ * Returns whether a member is still running. Other members are excluded from comparisons, because nodes reap them at
+ * different times and new nodes never learn of them.
+ */
+export function isRunning(status: MemberStatus): boolean {
+  return status === 'alive' || status === 'suspect' || status === 'leaving'
+}
+
+/** Returns the digest group for a member name. */
+export function groupOf(name: string): number {
+  return crc32(encodeUtf8(name)) % GROUPS
+}
+
+/**
+ * Hashes the names, statuses and incarnations of the running members.
+ *
+ * @returns The concatenated group digests, as base64.
+ */
+export function viewDigest(members: readonly Member[]): string {
+  const groups = Array.from({ length: GROUPS }, (): string[] => [])
+  for (const { name, status, incarnation } of members) {
+    if (isRunning(status)) groups[groupOf(name)]?.push(JSON.stringify([name, status, incarnation]))
+  }
+  const digests = groups.map((lines) => sha256(encodeUtf8(lines.toSorted().join('\n'))).subarray(0, DIGEST_BYTES))
+  return toBase64(Uint8Array.from(digests.flatMap((digest) => [...digest])))
+}
+
+/** Returns the groups in which the digests are not all equal. */
+export function differingGroups(digests: readonly string[]): number[] {
+  const parts = digests.map((digest) => fromBase64(digest) ?? new Uint8Array(0))
+  const partOf = (digest: Uint8Array, group: number): string =>
+    toHex(digest.subarray(group * DIGEST_BYTES, (group + 1) * DIGEST_BYTES))
+  const groups = Array.from({ length: GROUPS }, (_, group) => group)
+  return groups.filter((group) => new Set(parts.map((digest) => partOf(digest, group))).size > 1)
+}

@@ -1,0 +1,34 @@
+import { describe, expect, it } from 'vitest'
+import { evidenceAttacker } from '../../../../../test/simulation/byzantine/evidence.ts'
+import { encodeStatements } from './protocol/proof.ts'
+import { virtualNetwork } from '../../testing/index.ts'
+
+describe('the evidence plugin', () => {
+  it('mounts no protocol without strict mode, and rejects what needs an operator', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode({ key: new Uint8Array(32) })
+    const operator = { operatorKey: net.operator.privateKey }
+    expect(node.protocols().filter(({ name }) => name === 'evidence' || name === 'audit')).toEqual([])
+    expect([node.proofs(), node.revocations(), node.publicKeys()]).toEqual([[], [], {}])
+    await expect(node.revoke(node.name, operator)).rejects.toMatchObject({ code: 'ERR_UNSUPPORTED' })
+    await expect(node.keys.install(new Uint8Array(16), operator)).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
+  })
+
+  it('accepts no proof that is truncated or has one byte changed', async () => {
+    const net = virtualNetwork({ strict: true })
+    const node = await net.createNode({ name: 'a' })
+    const { evidenceAttack: attack } = await net.createNode({ join: 'a', plugins: [evidenceAttacker] })
+    await net.advance(1000)
+    const proof = encodeStatements([attack.sign('topic:t', 1, 'x'), attack.sign('topic:t', 1, 'y')])
+    // Only the second statement is damaged. Otherwise the node would find the two intact halves, and join them itself.
+    for (const [at, byte] of [...proof.entries()].slice(proof.length / 2)) {
+      const items = [proof.slice(0, at), proof.with(at, byte ^ 0x81)]
+      for (const send of [attack.sendEvidence, attack.sendAudit]) send({ tag: 2, items })
+      await net.advance(1)
+    }
+    await net.advance(1000)
+    expect(node.proofs().map(({ text }) => text)).toEqual([])
+    attack.sendEvidence({ tag: 2, items: [proof] })
+    await net.until(() => node.proofs().length === 1)
+  })
+})

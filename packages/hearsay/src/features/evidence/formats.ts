@@ -1,0 +1,43 @@
+import { concatBytes, hexToBytes } from '@noble/hashes/utils.js'
+import { toHex } from '../../base/hex.ts'
+import { type HostCrypto, SIGNATURE_BYTES, SIGNING_KEY_BYTES } from '../../host/host.ts'
+import { formatPublicKey, operatorMessage, parsePrivateKey, parsePublicKey } from '../../node/identity.ts'
+import { encodeStatements, type Proof } from './protocol/proof.ts'
+import type { EquivocationProof, Revocation } from './api.ts'
+
+/** The prefixes of the text forms. */
+export const PREFIXES = { proof: 'hs-proof-', revocation: 'hs-revocation-' } as const
+/** A revocation is the revoked key, the operator's key and a signature. A proof is always longer. */
+export const REVOCATION_BYTES: number = 2 * SIGNING_KEY_BYTES + SIGNATURE_BYTES
+const PURPOSE = 'revocation'
+
+/** Returns the bytes of a text form, or none if it is malformed. */
+export function parseText(kind: keyof typeof PREFIXES, text: unknown): Uint8Array {
+  return hexToBytes(new RegExp(`^\\s*${PREFIXES[kind]}((?:[\\da-f]{2}){1,8192})\\s*$`).exec(String(text))?.[1] ?? '')
+}
+
+/** Returns the public form of a proof. */
+export function describeProof({ signer: { name, publicKey }, statements }: Proof): EquivocationProof {
+  const [{ stream, first }, other] = statements
+  const text = PREFIXES.proof + toHex(encodeStatements(statements))
+  return { name, publicKey, stream, position: Math.max(first, other.first), text }
+}
+
+/** Returns the text form of a new revocation. @throws {HearsayError} `ERR_BAD_KEY` */
+export function signRevocation(crypto: HostCrypto, publicKey: string, operatorKey: string): string {
+  const revoked = parsePublicKey('publicKey', publicKey)
+  const key = crypto.signingKey(parsePrivateKey('operatorKey', operatorKey))
+  return PREFIXES.revocation + toHex(concatBytes(revoked, key.publicKey, key.sign(operatorMessage(PURPOSE, revoked))))
+}
+
+/** Decodes a revocation if it was signed by the key that it names, which need not be that of an operator. */
+export function readRevocation(crypto: HostCrypto, bytes: Uint8Array): Revocation | undefined {
+  if (bytes.length !== REVOCATION_BYTES) return undefined
+  const [revoked, key] = [bytes.subarray(0, SIGNING_KEY_BYTES), bytes.subarray(SIGNING_KEY_BYTES, -SIGNATURE_BYTES)]
+  if (!crypto.verifier(key)(operatorMessage(PURPOSE, revoked), bytes.subarray(-SIGNATURE_BYTES))) return undefined
+  return {
+    publicKey: formatPublicKey(revoked),
+    operator: formatPublicKey(key),
+    text: PREFIXES.revocation + toHex(bytes),
+  }
+}

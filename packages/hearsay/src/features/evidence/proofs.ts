@@ -1,0 +1,85 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import type { Trust } from '../../node/trust.ts'
+import { describeSigner, encodeStatements, idOf, type Proof } from './protocol/proof.ts'
+import { type Reputation, reputation } from '../reputation/index.ts'
+import type { EquivocationProof, EvidenceEvent } from './api.ts'
+import { describeProof } from './formats.ts'
+
+const MAX_OFFENDERS = 4096
+/** The number of offenses that are remembered per offender, so that their proofs count only once. */
+const MAX_OFFENSES = 256
+/** Offenses this close together count as one. Otherwise an offender could flood the cluster with its own proofs. */
+const MIN_INTERVAL_MS = 5000
+
+interface Offender {
+  readonly id: string
+  readonly proof: EquivocationProof
+  readonly at: number
+  readonly offenses: BoundedMap<string, string>
+}
+
+/** Where proofs and revocations are put for the other members. */
+export interface Spreader {
+  add(id: string, item: Uint8Array): void
+  delete(id: string): void
+}
+
+/** Keeps the latest proof against each key, and quarantines the offender once per offense. */
+export class Proofs {
+  readonly #context: PluginContext<EvidenceEvent>
+  readonly #trust: Trust
+  readonly #spreader: Spreader
+  readonly #reputation: Reputation
+  /** By public key. */
+  readonly #offenders = new Map<string, Offender>()
+  readonly #known = new Set<string>()
+
+  constructor(context: PluginContext<EvidenceEvent>, trust: Trust, spreader: Spreader) {
+    this.#context = context
+    this.#trust = trust
+    this.#spreader = spreader
+    this.#reputation = context.use(reputation()).reputation
+    trust.onRevocation((publicKey) => this.#onRevoked(publicKey))
+  }
+
+  has(id: string): boolean {
+    return this.#known.has(id)
+  }
+
+  list(): EquivocationProof[] {
+    return [...this.#offenders.values()].map(({ proof }) => proof)
+  }
+
+  /** Takes a valid proof. Its id names the offense, and is the same whichever node has found it. */
+  add(valid: Proof): void {
+    const { signer, statements } = valid
+    const [{ stream, first }, other] = statements
+    const id = idOf(this.#trust, `${describeSigner(signer)} ${Math.max(first, other.first)} ${stream}`)
+    const [previous, at] = [this.#offenders.get(signer.publicKey), this.#context.host.now()]
+    if (this.#known.has(id) || signer.isRevoked) return
+    if (previous === undefined && this.#offenders.size >= MAX_OFFENDERS)
+      return this.#context.countDrop('ERR_TABLE_FULL')
+    const offenses = previous?.offenses ?? new BoundedMap(MAX_OFFENSES)
+    this.#known.add(id).delete(offenses.set(id, id) ?? '')
+    if (previous !== undefined && at - previous.at < MIN_INTERVAL_MS) return
+    const proof = describeProof(valid)
+    this.#offenders.set(signer.publicKey, { id, proof, at, offenses })
+    this.#spreader.delete(previous?.id ?? '')
+    this.#spreader.add(id, encodeStatements(statements))
+    this.#context.emit({ type: 'equivocation', proof })
+    // The name may have a new key, whose holder is not to blame.
+    if ((this.#trust.publicKeyOf(signer.name) ?? signer.publicKey) !== signer.publicKey) return
+    this.#reputation.convict(signer.name, `it signed two versions of position ${proof.position} of ${stream}`)
+  }
+
+  /** A revoked key is refused anyway, and its name must be usable with a new one. */
+  #onRevoked(publicKey: string): void {
+    const offender = this.#offenders.get(publicKey)
+    if (offender === undefined) return
+    const { name } = offender.proof
+    this.#spreader.delete(offender.id)
+    const isConvicted = this.#reputation.list().quarantined.some((one) => one.name === name && one.cause === 'proof')
+    if (isConvicted && (this.#trust.publicKeyOf(name) ?? publicKey) === publicKey) this.#reputation.release(name)
+  }
+}

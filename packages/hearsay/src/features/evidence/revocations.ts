@@ -1,0 +1,158 @@
+import { checkString, errorMessage, HearsayError } from '../../base/errors.ts'
+import { formatPublicKey } from '../../node/identity.ts'
+import { checkOptionTypes } from '../../node/option-types.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import type { Trust } from '../../node/trust.ts'
+import { fileWriter, readJson, writeSecretJson } from '../../plugin-api/json-file.ts'
+import { type QueryEngine, queryEngine } from '../serf/index.ts'
+import type { EvidenceEvent, Revocation } from './api.ts'
+import { parseText, PREFIXES, readRevocation, signRevocation } from './formats.ts'
+import type { Spreader } from './proofs.ts'
+import { idOf } from './protocol/proof.ts'
+
+const MAX_REVOCATIONS = 16_384
+const RETRY_MS = 10_000
+/** Tells a member that it is revoked. It is a datagram, because the member's connections are about to be closed. */
+const NOTICE = '_hearsay_revoked'
+const REVOKED = {
+  code: 'ERR_REVOKED',
+  message: 'an operator has revoked the key of this node, so the other members refuse it',
+  advice: 'restart it with a new key and certificate',
+}
+
+/** Applies, stores and saves revocations. */
+export class Revocations {
+  readonly #context: PluginContext<EvidenceEvent>
+  readonly #trust: Trust
+  readonly #spreader: Spreader
+  readonly #queries: QueryEngine
+  readonly #path: string | undefined
+  readonly #byId = new Map<string, Revocation>()
+  #saving: Promise<void> = Promise.resolve()
+  #savedCount = 0
+  #isRetrying = false
+
+  /** @throws {HearsayError} `ERR_FILE` */
+  constructor(context: PluginContext<EvidenceEvent>, trust: Trust, spreader: Spreader) {
+    this.#context = context
+    this.#trust = trust
+    this.#spreader = spreader
+    this.#path = context.settings.strict?.revocations
+    this.#queries = context.use(queryEngine())
+    this.#queries.handle(NOTICE, (payload) => void this.receive(payload))
+    context.diagnose(() => (trust.isRevoked(trust.publicKey) ? [REVOKED] : []))
+    context.hook('close', () => this.#saving)
+    if (this.#path !== undefined) this.#load(this.#path)
+  }
+
+  has(id: string): boolean {
+    return this.#byId.has(id)
+  }
+
+  list(): Revocation[] {
+    return [...this.#byId.values()]
+  }
+
+  /** Takes a revocation from a member. Another member may have other operators, so only a wrong signature is its fault. */
+  receive(bytes: Uint8Array): 'invalid' | 'untrusted' | undefined {
+    const revocation = readRevocation(this.#context.host.crypto, bytes)
+    if (revocation === undefined) return 'invalid'
+    if (!this.#isFromOperator(revocation)) return 'untrusted'
+    if (this.#byId.size >= MAX_REVOCATIONS) this.#context.countDrop('ERR_TABLE_FULL')
+    else if (this.#add(this.#withName(revocation))) this.#save().catch(() => {}) // it warns and retries
+    return undefined
+  }
+
+  /** Implements `node.revoke()`. */
+  async submit(target: string, options: { readonly operatorKey?: string | undefined }): Promise<Revocation> {
+    const { node, host } = this.#context
+    this.#context.assertOpen()
+    checkOptionTypes(options, { operatorKey: ['string'] })
+    const { operatorKey } = options
+    const isSigned = checkString('the target of revoke()', target).trimStart().startsWith(PREFIXES.revocation)
+    const text = isSigned || operatorKey === undefined ? target : this.#sign(target, operatorKey)
+    const bytes = parseText('revocation', text)
+    const revocation = readRevocation(host.crypto, bytes)
+    if (revocation === undefined)
+      throw new HearsayError(
+        'ERR_OPERATOR_KEY',
+        "the revocation's signature is invalid: have an operator sign it again",
+      )
+    if (!this.#isFromOperator(revocation)) {
+      const problem = `its public key, ${revocation.operator}, is not among the operators of ${node.name}`
+      throw new HearsayError('ERR_OPERATOR_KEY', `the key that signed the revocation is not an operator's: ${problem}`)
+    }
+    if (this.#byId.size >= MAX_REVOCATIONS)
+      throw new HearsayError('ERR_TOO_LARGE', `${MAX_REVOCATIONS} keys are revoked: start over with a new operator key`)
+    const named = this.#withName(revocation)
+    if (named.name !== undefined && named.name !== node.name)
+      this.#queries.sendUnchecked(NOTICE, bytes, { nodes: [named.name], ack: false })
+    this.#add(named)
+    await this.#save()
+    return named
+  }
+
+  #withName(revocation: Revocation): Revocation {
+    const holder = this.#context.node
+      .members()
+      .find(({ name }) => this.#trust.publicKeyOf(name) === revocation.publicKey)
+    return holder === undefined ? revocation : { ...revocation, name: holder.name }
+  }
+
+  #sign(target: string, operatorKey: string): string {
+    const publicKey = this.#trust.publicKeyOf(target) ?? (target.startsWith('hs-') ? target : undefined)
+    if (publicKey !== undefined) return signRevocation(this.#context.host.crypto, publicKey, operatorKey)
+    throw new HearsayError('ERR_NO_SUCH_MEMBER', `no member is named "${target}": pass its public key instead`)
+  }
+
+  #isFromOperator({ operator }: Revocation): boolean {
+    return this.#context.settings.strict?.operators.some((key) => formatPublicKey(key) === operator) === true
+  }
+
+  /** Returns whether the revocation is new. */
+  #add(revocation: Revocation): boolean {
+    const id = idOf(this.#trust, `${revocation.publicKey} ${revocation.operator}`)
+    if (this.#byId.has(id)) return false
+    this.#byId.set(id, revocation)
+    this.#spreader.add(id, parseText('revocation', revocation.text))
+    this.#trust.revoke(revocation.publicKey)
+    this.#context.emit({ type: 'revocation', revocation })
+    if (revocation.publicKey === this.#trust.publicKey)
+      this.#context.warn({ code: REVOKED.code, message: `${REVOKED.message}: ${REVOKED.advice}` })
+    return true
+  }
+
+  /** A saved revocation stays in effect if its operator is no longer listed. */
+  #load(path: string): void {
+    const { files, crypto } = this.#context.host
+    const texts = readJson(files, path, [])
+    const all = Array.isArray(texts) ? texts.map((text) => readRevocation(crypto, parseText('revocation', text))) : []
+    if (!Array.isArray(texts) || all.includes(undefined))
+      throw new HearsayError('ERR_FILE', `${path} is not a JSON array of revocations: copy the file of another member`)
+    for (const revocation of all) this.#add(revocation as Revocation)
+    this.#savedCount = this.#byId.size
+  }
+
+  #save(): Promise<void> {
+    const done = this.#saving.then(() => this.#write())
+    this.#saving = done.catch((error: unknown) => {
+      this.#context.warn({ code: 'ERR_FILE', message: `revocations are not saved yet: ${errorMessage(error)}` })
+      if (this.#isRetrying) return
+      this.#isRetrying = true
+      this.#context.host.schedule(RETRY_MS, () => {
+        this.#isRetrying = false
+        this.#save().catch(() => {})
+      })
+    })
+    return done
+  }
+
+  async #write(): Promise<void> {
+    const texts = this.list().map(({ text }) => text)
+    if (texts.length === this.#savedCount) return
+    const message = 'revocations last only as long as one member keeps running: set strict.revocations to a file'
+    if (this.#path === undefined) this.#context.warn({ code: 'ERR_NOT_SAVED', message })
+    else await writeSecretJson(fileWriter(this.#context), this.#path, texts)
+    this.#savedCount = texts.length
+  }
+}

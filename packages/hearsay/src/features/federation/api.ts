@@ -1,0 +1,198 @@
+import type { BaseNode } from '../../node/base-node.ts'
+import type { CatalogView, ServiceInstance } from '../catalog/index.ts'
+import type { RequestContext, RpcApi } from '../rpc/index.ts'
+
+/** A node of the WAN pool, as `createNode({ profile: 'wan' })` returns it. */
+export type WanNode = RpcApi &
+  Pick<BaseNode, 'name' | 'tags' | 'setTags' | 'members' | 'ready' | 'findings' | 'isClosed'>
+
+/** Options for the `federation` plugin. */
+export interface FederationOptions {
+  /**
+   * Makes this member a gateway. The plugin adds the tags `role` and `dc` to the WAN node. It does not close that node.
+   * Default: this member reaches other datacenters through the gateways of its own.
+   */
+  readonly wan?: WanNode | undefined
+  /**
+   * How long a copy of another datacenter's services is used after the last contact, in milliseconds: at least 1000. Use
+   * the same value on all members of a datacenter. Default: 300000.
+   */
+  readonly expireAfterMs?: number | undefined
+}
+
+/**
+ * The state of a copy of another datacenter's services.
+ *
+ * - `syncing`: no complete copy has arrived yet. The services are unknown, which does not mean that there are none.
+ * - `current`: changes arrive as they happen.
+ * - `stale`: there has been no contact for 15 seconds, or half of `expireAfterMs` if that is less. The copy is still used.
+ * - `expired`: there has been no contact for `expireAfterMs`. The copy is not used until there is contact again.
+ */
+export type DatacenterState = 'syncing' | 'current' | 'stale' | 'expired'
+
+/** A datacenter, and the state of the copy of its replicated services. */
+export interface Datacenter {
+  readonly name: string
+  /** Whether it is this node's datacenter, which is always `current`. */
+  readonly isLocal: boolean
+  readonly state: DatacenterState
+  /** The time since the copy was last confirmed, in milliseconds. Undefined while `syncing`. */
+  readonly ageMs: number | undefined
+  /** The round-trip time between the gateways, in milliseconds. Undefined until it has been measured. */
+  readonly rttMs: number | undefined
+  /** The names of its live gateways in the WAN pool. */
+  readonly gateways: readonly string[]
+}
+
+/** The replicated services of another datacenter. */
+export interface DatacenterImport extends Pick<Datacenter, 'name' | 'state' | 'ageMs'> {
+  /**
+   * The instances in any state of health, by service name. Undefined while `syncing`, when what was imported earlier should
+   * be kept, and empty when `expired`. The map and its arrays keep their identity until they change.
+   */
+  readonly services: ReadonlyMap<string, readonly ServiceInstance[]> | undefined
+}
+
+/** Selects the instances of a service, and the datacenters in which to look for them. */
+export interface FederatedQuery {
+  /** Looks only in this datacenter. Default: in the local one, and if it has no matching instance, in `failover`. */
+  readonly datacenter?: string | undefined
+  /**
+   * The datacenters to try, in order, or how many of the nearest ones. A `current` one is preferred to a `stale` one.
+   * Default: all, by round-trip time.
+   */
+  readonly failover?: number | readonly string[] | undefined
+  /** Only instances that have all of these tags. They are not case-sensitive. */
+  readonly tags?: readonly string[] | undefined
+  /** `true` selects only passing instances, and `false` all instances. Default: passing and warning instances. */
+  readonly passing?: boolean | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The instances of a service in one datacenter. */
+export interface FederatedInstances {
+  /** Where the instances are. If failover found none, it is the local datacenter. */
+  readonly datacenter: string
+  readonly instances: readonly ServiceInstance[]
+  /** The time since that datacenter last confirmed them, in milliseconds. 0 for the local datacenter. */
+  readonly ageMs: number
+  /**
+   * The datacenters that were skipped because their copy is `syncing` or `expired`. It holds the local datacenter if none
+   * of its gateways could list the others.
+   */
+  readonly unavailable: readonly string[]
+}
+
+/** This node's copy of one replicated service of another datacenter. */
+export interface ServiceReplica {
+  /** A catalog that holds only that service. It is emptied when the copy expires. */
+  readonly view: CatalogView
+  /** Returns the copy's age in milliseconds, or undefined once it has expired or the service is no longer replicated. */
+  ageMs(): number | undefined
+}
+
+/** Limits the wait of a call. */
+export interface FederationCallOptions {
+  /** In milliseconds. Default: 10000. */
+  readonly timeoutMs?: number | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Options for {@link Federation.request}. */
+export interface FederationRequestOptions extends FederationCallOptions {
+  /** Whether the request may be sent to another gateway although it may already have run. Default: `false`. */
+  readonly idempotent?: boolean | undefined
+}
+
+/** Handles a request from another datacenter. `from` is the name of the calling gateway in the WAN pool. */
+export type FederationHandler = (
+  payload: Uint8Array,
+  context: RequestContext & { readonly datacenter: string },
+) => string | Uint8Array | undefined | Promise<string | Uint8Array | undefined>
+
+/** `node.federation`: the services of all datacenters. Every member can use it, whether or not it is a gateway. */
+export interface Federation {
+  /**
+   * Returns the datacenters that a local gateway knows: the local one first, then the others by round-trip time. If this
+   * datacenter has no gateway, it returns only the local one.
+   *
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if no gateway responds; `ERR_NOT_CAUGHT_UP` if its WAN node is not ready;
+   *   `ERR_TIMEOUT`; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   */
+  datacenters(options?: FederationCallOptions): Promise<readonly Datacenter[]>
+  /**
+   * Returns the instances of a service in one datacenter: the given one, or else the nearest one that has any. A service
+   * of another datacenter is fetched on first use, and kept up to date for a minute after the last use. An empty result
+   * means that there are no such instances.
+   *
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if nothing was found and a datacenter could not be reached in time;
+   *   `ERR_NO_SUCH_DATACENTER`; `ERR_BUSY` if this node follows too many services; `ERR_BAD_OPTION`; `ERR_ABORTED`;
+   *   `ERR_CLOSED`.
+   */
+  discover(name: string, options?: FederatedQuery & FederationCallOptions): Promise<FederatedInstances>
+  /**
+   * Yields what {@link discover} would return, first as soon as it is known and then whenever it changes. When a copy
+   * expires, it yields no instances and lists the datacenter as `unavailable`. A slow consumer skips to the latest result.
+   * The iterator ends when the signal aborts or the node closes.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
+   */
+  watch(name: string, options?: FederatedQuery): AsyncIterableIterator<FederatedInstances>
+  /**
+   * Yields the replicated services of all other datacenters, sorted by datacenter name, whenever a service or a state
+   * changes. A datacenter that is not listed is unknown, not empty: its gateways, or ours, may not have joined yet. One
+   * that has been listed stays listed at least until it has expired.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
+   */
+  imports(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterableIterator<readonly DatacenterImport[]>
+  /**
+   * Returns the copy of a replicated service, with the indexes that blocking queries need, or undefined if the gateways
+   * have no such copy. It causes no traffic between datacenters. The copy is kept up to date until `signal` aborts, and
+   * for a minute after that.
+   *
+   * @throws {HearsayError} `ERR_UNAVAILABLE` after the timeout; `ERR_BUSY`; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   */
+  replica(datacenter: string, name: string, options?: FederationCallOptions): Promise<ServiceReplica | undefined>
+  /**
+   * Calls a method on one of the gateways of a datacenter. If a gateway is down or does not respond, another one is tried,
+   * unless the request may already have run and is not `idempotent`.
+   *
+   * @param payload - A string (sent as UTF-8) or bytes, at most 1 MiB. The response may have 15 MiB.
+   * @throws {RemoteError} If the handler throws.
+   * @throws {HearsayError} If it did not run: `ERR_NO_SUCH_DATACENTER`, `ERR_UNAVAILABLE`, `ERR_NOT_CAUGHT_UP`,
+   *   `ERR_NO_HANDLER`, `ERR_BUSY`, `ERR_TOO_LARGE` or `ERR_BAD_OPTION`. If it may have run: `ERR_MEMBER_LOST`,
+   *   `ERR_TIMEOUT`, `ERR_ABORTED` or `ERR_CLOSED`.
+   */
+  request(
+    datacenter: string,
+    method: string,
+    payload?: string | Uint8Array,
+    options?: FederationRequestOptions,
+  ): Promise<Uint8Array>
+  /**
+   * Registers the handler for a method that other datacenters call with {@link request}. Register it on every gateway.
+   * These methods are separate from those of `node.handle()`, which other datacenters cannot call.
+   *
+   * @returns A function that removes the handler.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid name, or if the method already has a handler; `ERR_CLOSED`.
+   */
+  handle(method: string, handler: FederationHandler): () => void
+}
+
+/** The federation part of `node.stats()`. */
+export interface FederationStats {
+  /** The copies of other datacenters' services that this node keeps up to date. */
+  readonly copies: number
+  /** This node's calls to gateways that are waiting for a response, including long polls. */
+  readonly pending: number
+  /** How often a gateway stopped responding. */
+  readonly gatewayFailures: number
+  /** The datacenters that this node knows. Empty unless it is a gateway. */
+  readonly datacenters: readonly Datacenter[]
+}
+
+/** The API that the `federation` plugin adds to a node. */
+export interface FederationApi {
+  readonly federation: Federation
+}

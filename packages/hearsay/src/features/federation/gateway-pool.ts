@@ -1,0 +1,219 @@
+import { errorMessage, HearsayError, type HearsayErrorCode } from '../../base/errors.ts'
+import { hashText } from '../../base/text-hash.ts'
+import type { Host } from '../../host/host.ts'
+import { RemoteError, type RpcApi } from '../rpc/index.ts'
+import { METHODS } from './wire.ts'
+
+/** A gateway that has been silent for this long while a response is due gets a ping, and must answer it in time. */
+const SILENCE_MS = 1000
+const PING_TIMEOUT_MS = 3000
+/** After a ping has timed out, calls skip the gateway for this long, instead of waiting for it again. */
+const SKIP_MS = 6000
+/** The limits on this node's waiting requests to one datacenter. Long polls are bounded by the number of copies. */
+const MAX_CALLS = 2048
+const MAX_CALL_BYTES = 32 * 1024 * 1024
+const MAX_IDLE_PEERS = 4096
+
+/** The codes with which a gateway declines a request that has not run. */
+const REFUSALS = [
+  'ERR_UNAVAILABLE',
+  'ERR_NOT_CAUGHT_UP',
+  'ERR_NO_SUCH_DATACENTER',
+  'ERR_BUSY',
+  'ERR_NO_HANDLER',
+] as const
+/** The codes of rpc for a request that was not sent, or did not run. */
+const UNSENT = ['ERR_UNAVAILABLE', 'ERR_NO_SUCH_MEMBER', 'ERR_UNSUPPORTED', 'ERR_NO_HANDLER', 'ERR_BUSY']
+
+/** Options for {@peer GatewayPool.call}. */
+export interface CallOptions {
+  readonly timeoutMs: number
+  readonly idempotent: boolean
+  readonly signal?: AbortSignal | undefined
+  /** For a long poll: how long the gateway may wait before it responds. */
+  readonly waitMs?: number
+  /** The gateway to try first, and the one to try last. */
+  readonly prefer?: string | undefined
+  readonly avoid?: string | undefined
+}
+
+/** A response, and the gateway that sent it. */
+export interface Reply {
+  readonly payload: Uint8Array
+  readonly gateway: string
+  /** When the request was sent to that gateway, by `host.elapsed()`. */
+  readonly sentAt: number
+}
+
+/** The state of one gateway, as this node sees it. */
+interface Peer {
+  readonly name: string
+  readonly calls: Set<AbortController>
+  heardAt: number
+  /** When its last ping timed out, unless it has responded since. */
+  failedAt: number | undefined
+  ping: Promise<void> | undefined
+}
+
+/** Calls the gateways of one pool. It detects those that have stopped responding, and tries others when that is safe. */
+export class GatewayPool {
+  failures = 0
+  readonly #host: Host
+  readonly #node: RpcApi & { readonly name: string }
+  readonly #gatewaysOf: (datacenter: string) => readonly string[]
+  readonly #peers = new Map<string, Peer>()
+  readonly #loads = new Map<string, { calls: number; bytes: number }>()
+
+  /** @param gatewaysOf - Returns the live gateways that lead to a datacenter, or throws the reason why there are none. */
+  constructor(
+    host: Host,
+    node: RpcApi & { readonly name: string },
+    gatewaysOf: (datacenter: string) => readonly string[],
+  ) {
+    this.#host = host
+    this.#node = node
+    this.#gatewaysOf = gatewaysOf
+  }
+
+  get pending(): number {
+    return [...this.#peers.values()].reduce((sum, { calls }) => sum + calls.size, 0)
+  }
+
+  /** Tries each gateway at most once. @throws {HearsayError} The errors of `federation.request()`. */
+  async call(datacenter: string, method: string, payload: Uint8Array, options: CallOptions): Promise<Reply> {
+    if (options.waitMs !== undefined) return this.#tryEach(datacenter, method, payload, options)
+    const load = this.#loads.get(datacenter) ?? { calls: 0, bytes: 0 }
+    if (load.calls >= MAX_CALLS || load.bytes + payload.length > MAX_CALL_BYTES)
+      throw new HearsayError('ERR_BUSY', `too many requests are waiting for datacenter "${datacenter}": retry later`)
+    this.#loads.set(datacenter, load)
+    load.calls++
+    load.bytes += payload.length
+    try {
+      return await this.#tryEach(datacenter, method, payload, options)
+    } finally {
+      load.bytes -= payload.length
+      if (--load.calls === 0) this.#loads.delete(datacenter)
+    }
+  }
+
+  async #tryEach(datacenter: string, method: string, payload: Uint8Array, options: CallOptions): Promise<Reply> {
+    const deadline = this.#host.now() + options.timeoutMs
+    let failure = new HearsayError('ERR_UNAVAILABLE', `no gateway to datacenter "${datacenter}" is responding`)
+    for (const peer of this.#ordered(datacenter, options)) {
+      if (peer.failedAt !== undefined && this.#host.now() - peer.failedAt < SKIP_MS) {
+        void this.#ping(peer)
+        continue
+      }
+      try {
+        return await this.#send(peer, method, payload, { ...options, timeoutMs: deadline - this.#host.now() })
+      } catch (error) {
+        const { code } = error as HearsayError
+        const isRefusal = REFUSALS.some((refusal) => refusal === code)
+        if (!isRefusal && !(code === 'ERR_MEMBER_LOST' && options.idempotent)) throw error
+        // A gateway that does not know the datacenter must not hide that another one does.
+        if (code !== 'ERR_NO_SUCH_DATACENTER' || failure.cause === undefined) failure = error as HearsayError
+      }
+    }
+    throw failure
+  }
+
+  /** Spreads the callers over the gateways, and keeps each caller with the same one. */
+  #ordered(datacenter: string, { prefer = this.#node.name, avoid }: CallOptions): Peer[] {
+    const rank = ({ name, failedAt }: Peer): number =>
+      failedAt !== undefined ? 3 : name === avoid ? 2 : name === prefer ? 0 : 1
+    const hash = ({ name }: Peer): number => hashText(`${name}/${this.#node.name}`)
+    if (this.#peers.size > MAX_IDLE_PEERS)
+      for (const [name, { calls }] of this.#peers) if (calls.size === 0) this.#peers.delete(name)
+    const peers = this.#gatewaysOf(datacenter).map((name) => {
+      const peer = this.#peers.get(name) ?? {
+        name,
+        calls: new Set(),
+        heardAt: -Infinity,
+        failedAt: undefined,
+        ping: undefined,
+      }
+      this.#peers.set(name, peer)
+      return peer
+    })
+    return peers.sort((a, b) => rank(a) - rank(b) || hash(a) - hash(b))
+  }
+
+  async #send(peer: Peer, method: string, payload: Uint8Array, options: CallOptions): Promise<Reply> {
+    const { signal, waitMs = 0, idempotent } = options
+    const controller = new AbortController()
+    const stop = (code: HearsayErrorCode, message: string): void => controller.abort(new HearsayError(code, message))
+    const onAbort = (): void => stop('ERR_ABORTED', 'the request was aborted')
+    const watch = (): void => {
+      void this.#ping(peer)
+      cancelWatch = this.#host.schedule(SILENCE_MS, watch)
+    }
+    let cancelWatch = this.#host.schedule(Math.ceil(waitMs) + SILENCE_MS, watch)
+    const timeoutMs = Math.max(1, Math.ceil(options.timeoutMs))
+    const cancelTimeout = this.#host.schedule(timeoutMs, () =>
+      stop('ERR_TIMEOUT', `gateway ${peer.name} did not respond in time; the request may or may not have run`),
+    )
+    if (signal?.aborted === true) onAbort()
+    signal?.addEventListener('abort', onAbort)
+    peer.calls.add(controller)
+    let isSent = false
+    try {
+      // A write that reaches a frozen gateway cannot be sent to another one, so it waits for a ping.
+      if (!idempotent) await Promise.race([this.#ping(peer), aborted(controller.signal)])
+      controller.signal.throwIfAborted()
+      isSent = true
+      const sentAt = this.#host.elapsed()
+      const limits = { signal: controller.signal, timeoutMs: Math.min(timeoutMs + SILENCE_MS, 0x7fffffff) }
+      const response = await this.#node.request(peer.name, method, payload, limits)
+      this.#onHeard(peer)
+      return { payload: response, gateway: peer.name, sentAt }
+    } catch (error) {
+      if (error instanceof RemoteError) this.#onHeard(peer)
+      throw toFailure(controller.signal.aborted ? controller.signal.reason : error, peer.name, isSent)
+    } finally {
+      cancelWatch()
+      cancelTimeout()
+      signal?.removeEventListener('abort', onAbort)
+      peer.calls.delete(controller)
+    }
+  }
+
+  /** Interrupts the calls to a gateway if it has been silent and does not answer a ping. */
+  #ping(peer: Peer): Promise<void> | undefined {
+    if (this.#host.now() - peer.heardAt < SILENCE_MS) return undefined
+    peer.ping ??= this.#node
+      .request(peer.name, METHODS.ping, '', { timeoutMs: PING_TIMEOUT_MS })
+      .then(
+        () => this.#onHeard(peer),
+        (error: HearsayError) => {
+          if (error.code !== 'ERR_TIMEOUT' || this.#host.now() - peer.heardAt < PING_TIMEOUT_MS) return
+          if (peer.failedAt === undefined) this.failures++
+          peer.failedAt = this.#host.now()
+          for (const call of peer.calls) call.abort(new HearsayError('ERR_MEMBER_LOST', 'it has stopped responding'))
+        },
+      )
+      .finally(() => (peer.ping = undefined))
+    return peer.ping
+  }
+
+  #onHeard(peer: Peer): void {
+    peer.heardAt = this.#host.now()
+    peer.failedAt = undefined
+  }
+}
+
+function aborted(signal: AbortSignal): Promise<unknown> {
+  return new Promise((resolve) => (signal.aborted ? resolve(0) : signal.addEventListener('abort', resolve)))
+}
+
+/** Returns an error whose code tells whether the request may have run. */
+function toFailure(cause: unknown, gateway: string, isSent: boolean): HearsayError {
+  const { code } = cause as HearsayError
+  if (cause instanceof RemoteError) {
+    const known = [...REFUSALS, 'ERR_TIMEOUT' as const].find((refusal) => refusal === code)
+    return new HearsayError(known ?? 'ERR_MEMBER_LOST', cause.message, { cause })
+  }
+  if (code === 'ERR_ABORTED' || code === 'ERR_TIMEOUT' || code === 'ERR_CLOSED') return cause as HearsayError
+  if (!isSent || UNSENT.includes(code))
+    return new HearsayError('ERR_UNAVAILABLE', `gateway ${gateway} is unavailable: ${errorMessage(cause)}`, { cause })
+  return new HearsayError('ERR_MEMBER_LOST', `gateway ${gateway} was lost: ${errorMessage(cause)}`, { cause })
+}

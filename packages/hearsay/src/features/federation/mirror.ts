@@ -1,0 +1,204 @@
+import { errorMessage, HearsayError } from '../../base/errors.ts'
+import type { Host } from '../../host/host.ts'
+import { Waiters } from '../../plugin-api/waiters.ts'
+import { CatalogTable, type Service } from '../catalog/index.ts'
+import type { DatacenterState } from './api.ts'
+import type { GatewayPool } from './gateway-pool.ts'
+import { type Cursor, ENTRY, type Entry, METHODS, PULL, PULLED, type Scope } from './wire.ts'
+
+/** How long a poll may take beyond its wait. The pool notices a frozen gateway sooner; this bounds a slow one. */
+const POLL_TIMEOUT_MS = 15_000
+const MIN_RETRY_MS = 100
+const MAX_RETRY_MS = 2000
+/** The limit on the encoded size of a copy, and on that of the changes that wait to be applied. */
+const MAX_BYTES = 64 * 1024 * 1024
+const RTT_SAMPLES = 5
+const START: Cursor = { epoch: '', sequence: 0, base: 0 }
+
+/** The ages at which a copy changes its state, and the length of a long poll. */
+export interface Timing {
+  readonly expireAfterMs: number
+  readonly staleAfterMs: number
+  readonly waitMs: number
+}
+
+/** The dependencies that the mirrors of one pool share. */
+export interface MirrorContext {
+  readonly host: Host
+  readonly pool: GatewayPool
+  readonly timing: Timing
+  readonly onChange?: (scope: Scope) => void
+  readonly witnessesOf?: (datacenter: string) => readonly string[] | undefined
+}
+
+type SizedEntry = Entry & { readonly bytes: number }
+
+/** A copy of one scope of another datacenter's catalog, which long polls keep up to date. */
+export class Mirror {
+  readonly table: CatalogTable
+  /** Notified after each complete update, and each failure. */
+  readonly polled: Waiters
+  readonly createdAt: number
+  /** Why the last poll failed, if it did. */
+  error: HearsayError | undefined
+  /** From the last complete update. */
+  witnesses: readonly string[] | undefined
+  readonly #context: MirrorContext
+  readonly #scope: Scope
+  readonly #stop = new AbortController()
+  /** By node name and then by id. */
+  readonly #nodes = new Map<string, Map<string, SizedEntry>>()
+  readonly #rtts: number[] = []
+  #bytes = 0
+  #cursor = START
+  #staged = { isReset: false, bytes: 0, entries: [] as SizedEntry[] }
+  #confirmedAt: number | undefined
+  #gateway: string | undefined
+
+  constructor(context: MirrorContext, scope: Scope) {
+    const { host } = context
+    this.#context = context
+    this.#scope = scope
+    this.table = new CatalogTable(scope.datacenter, () => host.wallClock())
+    this.polled = new Waiters(host)
+    this.createdAt = host.elapsed()
+    void Promise.resolve().then(() => this.#run()) // the first poll may look this mirror up
+  }
+
+  /** An upper bound, which includes the time in transit and the pauses of this process. */
+  get ageMs(): number | undefined {
+    return this.#confirmedAt === undefined ? undefined : Math.max(0, this.#context.host.elapsed() - this.#confirmedAt)
+  }
+
+  get state(): DatacenterState {
+    const { host, timing } = this.#context
+    const { ageMs } = this
+    if ((ageMs ?? host.elapsed() - this.createdAt) >= timing.expireAfterMs) return 'expired'
+    return ageMs === undefined ? 'syncing' : ageMs >= timing.staleAfterMs ? 'stale' : 'current'
+  }
+
+  get isUsable(): boolean {
+    const { state } = this
+    return state === 'current' || state === 'stale'
+  }
+
+  /** Whether the last poll failed for another reason than a gateway that is still synchronizing. */
+  get hasFailed(): boolean {
+    return this.error !== undefined && this.error.code !== 'ERR_NOT_CAUGHT_UP'
+  }
+
+  get isUseless(): boolean {
+    return this.#confirmedAt === undefined && this.error?.code === 'ERR_NO_SUCH_DATACENTER'
+  }
+
+  get rttMs(): number | undefined {
+    return this.#rtts.length === 0 ? undefined : Math.min(...this.#rtts)
+  }
+
+  /** Empties the copy if it has expired. */
+  expire(): void {
+    if (this.#nodes.size === 0 || this.state !== 'expired') return
+    if (!this.#staged.isReset) this.#restart()
+    this.#apply(true, [])
+  }
+
+  close(): void {
+    this.#stop.abort()
+    this.polled.notify()
+  }
+
+  async #run(): Promise<void> {
+    const { host, onChange } = this.#context
+    const { signal } = this.#stop
+    for (let retryMs = MIN_RETRY_MS; !signal.aborted; ) {
+      try {
+        if (!(await this.#poll())) continue
+        this.error = undefined
+        retryMs = MIN_RETRY_MS
+      } catch (cause) {
+        const isKnown = cause instanceof HearsayError
+        this.error = isKnown ? cause : new HearsayError('ERR_UNDECODABLE', errorMessage(cause), { cause })
+        if (!isKnown) this.#restart()
+        retryMs = this.error.code === 'ERR_TOO_LARGE' ? 60_000 : Math.min(2 * retryMs, MAX_RETRY_MS)
+      }
+      this.polled.notify()
+      onChange?.(this.#scope)
+      if (this.error !== undefined)
+        await this.polled.next({ timeoutMs: retryMs / 2 + (host.random() % (retryMs / 2)), signal })
+    }
+  }
+
+  /** Fetches one chunk, and returns whether that completed an update. */
+  async #poll(): Promise<boolean> {
+    const { host, pool, timing, witnessesOf } = this.#context
+    const [scope, cursor] = [this.#scope, this.#cursor]
+    const waitMs = this.error === undefined && cursor !== START && this.#rtts.length > 1 ? timing.waitMs : 0
+    const pull = { scope, cursor, waitMs, ageMs: this.ageMs, witnesses: witnessesOf?.(scope.datacenter) }
+    // If this gateway's own copy is stale, another one may have a better one.
+    const isPoor = this.state === 'stale' && this.#staged.entries.length === 0
+    const { payload, gateway, sentAt } = await pool.call(scope.datacenter, METHODS.pull, PULL.encode(pull), {
+      waitMs,
+      timeoutMs: waitMs + POLL_TIMEOUT_MS,
+      idempotent: true,
+      signal: this.#stop.signal,
+      prefer: this.#gateway,
+      avoid: isPoor ? this.#gateway : undefined,
+    })
+    const chunk = PULLED.decode(payload)
+    if (cursor !== this.#cursor && !chunk.isReset) return false // the copy has expired meanwhile
+    const answeredAt = Math.min(sentAt + chunk.heldMs, host.elapsed())
+    if (this.#rtts.push(host.elapsed() - answeredAt) > RTT_SAMPLES) this.#rtts.shift()
+    this.#gateway = gateway
+    this.#cursor = chunk.cursor
+    if (chunk.isReset) this.#staged = { isReset: true, bytes: 0, entries: [] }
+    const staged = this.#staged
+    for (const bytes of chunk.entries) {
+      staged.entries.push({ ...ENTRY.decode(bytes), bytes: bytes.length })
+      staged.bytes += bytes.length
+    }
+    if (staged.bytes + (staged.isReset ? 0 : this.#bytes) > MAX_BYTES) {
+      this.#restart()
+      const message = `the services from datacenter "${scope.datacenter}" exceed ${MAX_BYTES} bytes: replicate fewer`
+      throw new HearsayError(staged.isReset ? 'ERR_TOO_LARGE' : 'ERR_NOT_CAUGHT_UP', message)
+    }
+    if (chunk.hasMore) return false
+    this.#staged = { isReset: false, bytes: 0, entries: [] }
+    this.#confirmedAt = answeredAt - chunk.ageMs
+    this.witnesses = chunk.witnesses
+    if (staged.isReset || staged.entries.length > 0) this.#apply(staged.isReset, staged.entries)
+    return true
+  }
+
+  /** Makes the next poll fetch a full copy. */
+  #restart(): void {
+    this.#cursor = START
+    this.#staged = { isReset: false, bytes: 0, entries: [] }
+  }
+
+  #apply(isReset: boolean, entries: readonly SizedEntry[]): void {
+    const changed = new Set(isReset ? this.#nodes.keys() : [])
+    if (isReset) {
+      this.#nodes.clear()
+      this.#bytes = 0
+    }
+    for (const entry of entries) {
+      const held = this.#nodes.get(entry.nodeName) ?? new Map<string, SizedEntry>()
+      this.#bytes -= held.get(entry.id)?.bytes ?? 0
+      if ((entry.node ?? entry.service) === undefined) held.delete(entry.id)
+      else held.set(entry.id, entry)
+      this.#bytes += held.get(entry.id)?.bytes ?? 0
+      if (held.size === 0) this.#nodes.delete(entry.nodeName)
+      else this.#nodes.set(entry.nodeName, held)
+      changed.add(entry.nodeName)
+    }
+    this.table.batch(() => {
+      for (const name of changed) {
+        const held = this.#nodes.get(name)
+        const node = held?.get('')?.node
+        const services = [...(held?.values() ?? [])].flatMap(({ service }): Service[] => (service ? [service] : []))
+        if (node?.name === name) this.table.set(node, services)
+        else this.table.delete(name)
+      }
+    })
+  }
+}

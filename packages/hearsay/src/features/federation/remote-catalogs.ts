@@ -1,0 +1,131 @@
+import { HearsayError } from '../../base/errors.ts'
+import { KeyedListeners } from '../../base/keyed-listeners.ts'
+import type { Context } from '../../plugin-api/context.ts'
+import type { Catalog } from '../catalog/index.ts'
+import type { RpcApi } from '../rpc/index.ts'
+import type { Datacenter } from './api.ts'
+import { GatewayPool } from './gateway-pool.ts'
+import { Mirror, type MirrorContext, type Timing } from './mirror.ts'
+import { ScopeCache } from './scope-cache.ts'
+import { DATACENTERS, GATEWAY_SERVICE, METHODS, type Scope } from './wire.ts'
+
+const TICK_MS = 1000
+/** While the list of datacenters is in use, it is fetched this often. An older one is not used before a new attempt. */
+const LIST_INTERVAL_MS = 2000
+const MAX_LIST_AGE_MS = 15_000
+
+/** A member's copies of other datacenters, fetched through the local gateways. It has no timer while it is unused. */
+export class RemoteCatalogs {
+  readonly pool: GatewayPool
+  readonly mirrors: ScopeCache<Mirror>
+  /** Why the last attempt to list the datacenters failed, if it did. */
+  listError: HearsayError | undefined
+  /** Whether the gateway may not know all datacenters yet. */
+  isListPartial = false
+  readonly #context: Context
+  readonly #catalog: Catalog
+  readonly #mirrorContext: MirrorContext
+  /** By service name in lowercase, or `''` for all replicated services. */
+  readonly #listeners = new KeyedListeners<string>()
+  #known: readonly (Datacenter & { readonly listedAt: number })[] = []
+  #attemptedAt = -Infinity
+  #isListing = false
+  #stopTicks: (() => void) | undefined
+
+  constructor(context: Context, catalog: Catalog, rpc: RpcApi, timing: Timing) {
+    const { host, node } = context
+    this.#context = context
+    this.#catalog = catalog
+    this.mirrors = new ScopeCache(host)
+    this.pool = new GatewayPool(host, { ...rpc, name: node.name }, (datacenter) => this.#gateways(datacenter))
+    this.#mirrorContext = { host, timing, pool: this.pool, onChange: ({ service }) => this.#listeners.notify(service) }
+  }
+
+  /** Returns the copy of a scope, which is kept up to date for a while. @throws {HearsayError} `ERR_BUSY` */
+  mirror(scope: Scope): Mirror {
+    this.#startTicks()
+    return this.mirrors.get(scope, () => new Mirror(this.#mirrorContext, scope))
+  }
+
+  /** Calls a listener when a service may have changed anywhere, and every second. Returns a function that removes it. */
+  subscribe(service: string, listener: () => void): () => void {
+    this.#startTicks()
+    return this.#listeners.add(service, listener)
+  }
+
+  /** Asks a gateway for the datacenters. */
+  async list(timeoutMs: number, signal?: AbortSignal): Promise<readonly Datacenter[]> {
+    const { view, isReady } = this.#catalog
+    const name = view.datacenter
+    if (isReady && view.instances(GATEWAY_SERVICE).length === 0)
+      return [{ name, isLocal: true, state: 'current', ageMs: 0, rttMs: 0, gateways: [] }]
+    const { payload } = await this.pool.call(name, METHODS.list, new Uint8Array(), {
+      timeoutMs,
+      signal,
+      idempotent: true,
+    })
+    return DATACENTERS.decode(payload)
+  }
+
+  /** Returns the other datacenters by round-trip time, or undefined while they are being listed. */
+  known(): readonly Datacenter[] | undefined {
+    const ageMs = this.#context.host.now() - this.#attemptedAt
+    if (ageMs >= LIST_INTERVAL_MS && !this.#isListing) void this.#refresh()
+    return ageMs < MAX_LIST_AGE_MS ? this.#known : undefined
+  }
+
+  close(): void {
+    this.#listeners.notifyAll()
+    this.#stopTicks?.()
+    this.mirrors.close()
+  }
+
+  async #refresh(): Promise<void> {
+    const { host } = this.#context
+    this.#isListing = true
+    try {
+      const [local, ...others] = await this.list(10_000)
+      this.isListPartial = local?.state === 'syncing'
+      const listed = others.map((datacenter) => ({ ...datacenter, listedAt: host.now() }))
+      // A gateway that has restarted, or has left, does not list datacenters that still exist.
+      const oldest = host.now() - this.#mirrorContext.timing.expireAfterMs - LIST_INTERVAL_MS
+      const names = new Set(listed.map(({ name }) => name))
+      this.#known = [...listed, ...this.#known.filter(({ name, listedAt }) => !names.has(name) && listedAt > oldest)]
+      this.listError = undefined
+    } catch (error) {
+      this.listError = error as HearsayError
+    }
+    this.#isListing = false
+    this.#attemptedAt = host.now()
+    this.#listeners.notifyAll()
+  }
+
+  #gateways(datacenter: string): string[] {
+    const { view, isReady } = this.#catalog
+    const gateways = view.instances(GATEWAY_SERVICE)
+    if (gateways.length > 0) return gateways.filter(({ status }) => status !== 'critical').map(({ node }) => node.name)
+    if (!isReady) throw new HearsayError('ERR_NOT_CAUGHT_UP', 'this node does not have the catalog yet')
+    const message = `datacenter "${datacenter}" is unknown, because "${view.datacenter}" has no gateway`
+    throw new HearsayError('ERR_NO_SUCH_DATACENTER', message)
+  }
+
+  #startTicks(): void {
+    const { host, node } = this.#context
+    if (this.#stopTicks !== undefined || node.isClosed) return
+    const unsubscribe = this.#catalog.view.subscribe((resources) => {
+      for (const resource of resources) if (resource.startsWith('service:')) this.#listeners.notify(resource.slice(8))
+    })
+    const tick = (): void => {
+      cancel = host.schedule(TICK_MS, tick)
+      this.#listeners.notifyAll()
+      for (const mirror of this.mirrors.sweep()) mirror.expire()
+      if (this.mirrors.size === 0 && this.#listeners.size === 0) this.#stopTicks?.()
+    }
+    let cancel = host.schedule(TICK_MS, tick)
+    this.#stopTicks = () => {
+      this.#stopTicks = undefined
+      cancel()
+      unsubscribe()
+    }
+  }
+}

@@ -1,0 +1,153 @@
+import { parseAddress } from '../../base/address.ts'
+import { BoundedMap } from '../../base/bounded-map.ts'
+import { HearsayError } from '../../base/errors.ts'
+import { parseIp } from '../../base/ip.ts'
+import type { PeerId } from '../../core/env.ts'
+import type { Member } from '../../node/api.ts'
+import type { Context } from '../../plugin-api/context.ts'
+import { trackMissingMembers } from '../../replication/rendezvous/missing-members.ts'
+import type { MissingMembers } from '../../replication/rendezvous/protocol/witness.ts'
+import type { Finding } from '../../transport/ports.ts'
+import type { Catalog } from '../catalog/index.ts'
+import { GATEWAY_SERVICE, MAX_DATACENTERS, MAX_WITNESSES } from './wire.ts'
+
+/** How long a gateway waits for the services of a new member, and for its own. */
+const SETTLE_MS = 3000
+/** While a member is suspected, a gateway pings this many others in each update. Missing two pings is silence. */
+const MAX_PINGS = 64
+/** A witness has the form `INSTANCE ADDRESS NAME`. */
+const WITNESS = /^([0-9a-f]{12}) (\S{1,64}:\d{1,5}) (.{1,128})$/s
+
+/**
+ * Decides whether a gateway's catalog is good enough to stand for its datacenter. Nodes that restart together can form a
+ * pool of their own, whose catalog is ready but empty. So callers name witnesses: some members that the LAN pool had when
+ * it last answered them. A gateway that has just started serves once it has one of those, or evidence that they are gone.
+ */
+export class ServingGuard {
+  readonly #context: Context
+  readonly #catalog: Catalog
+  readonly #startedAt: number
+  readonly #maxWaitMs: number
+  readonly #missing: MissingMembers
+  /** By the instance id of each live member: the time from which the catalog is taken to have its services. */
+  #settledAt = new Map<string, number>()
+  #live: readonly Member[] = []
+  /** The witnesses whose addresses have refused a connection. */
+  readonly #exited = new BoundedMap<string, true>(MAX_DATACENTERS)
+  /** The witnesses whose addresses have been tried since the last update. */
+  readonly #tried = new Set<string>()
+  /** By member name: the pings in a row that have no answer yet. */
+  #unanswered = new Map<string, number>()
+  #isCutOff = false
+  /** The names of the silent witnesses for which the latest caller was refused. */
+  #awaited: readonly string[] = []
+
+  /** @param maxWaitMs - When silent members are taken for failed. The callers' copies have expired by then. */
+  constructor(context: Context, catalog: Catalog, maxWaitMs: number) {
+    this.#context = context
+    this.#catalog = catalog
+    this.#startedAt = context.host.elapsed()
+    this.#maxWaitMs = maxWaitMs
+    this.#missing = trackMissingMembers(context)
+    // `catalog.isReady` waits for the members that the node has when it joins.
+    context.hook('start', () => void context.node.ready.then(() => this.#readMembers(() => 0)))
+    context.diagnose(() => this.#findings())
+  }
+
+  /** The witnesses to send to a caller, this node first. */
+  get witnesses(): string[] {
+    const members = this.#live.toSorted((a, b) => Number(b.self) - Number(a.self)).slice(0, MAX_WITNESSES)
+    return members.map(({ instance, address, name }) => `${instance} ${address} ${name}`)
+  }
+
+  /** @param siblings - The live gateways of this datacenter in the WAN pool. */
+  update(siblings: readonly string[]): void {
+    const { host } = this.#context
+    this.#readMembers((instance) => this.#settledAt.get(instance) ?? host.elapsed() + SETTLE_MS)
+    this.#tried.clear()
+    const isSplit = this.#catalog.view
+      .instances(GATEWAY_SERVICE)
+      .some(({ status, meta }) => status === 'critical' && siblings.includes(meta['wan'] ?? ''))
+    const missing = this.#missing.list().filter(({ since }) => isSplit || host.now() - since < this.#maxWaitMs)
+    const members = this.#context.node.members()
+    const alive = members.filter(({ status }) => status === 'alive')
+    const silent = alive.filter(({ name }) => (this.#unanswered.get(name) ?? 0) >= 2).length
+    this.#isCutOff = missing.length + silent > alive.length - silent
+    if (this.#isCutOff) for (const { name } of missing) this.#missing.check(name)
+    const isInDoubt = silent > 0 || members.some(({ status }) => status === 'suspect')
+    this.#ping(isInDoubt ? alive.filter(({ self }) => !self).slice(0, MAX_PINGS) : [])
+  }
+
+  /** SWIM can declare the first member failed before it has probed the others, and the callers would keep that verdict. */
+  #ping(members: readonly Member[]): void {
+    const { membership } = this.#context
+    this.#unanswered = new Map(members.map(({ name }) => [name, (this.#unanswered.get(name) ?? 0) + 1]))
+    for (const { name } of members) {
+      const peer = membership.peerOf(name) as PeerId
+      this.#context.run(() => membership.swim.layer.ping(peer, () => this.#unanswered.delete(name)))
+    }
+  }
+
+  /** @throws {HearsayError} `ERR_NOT_CAUGHT_UP`, or `ERR_UNAVAILABLE` if most of the LAN pool is missing. */
+  check(witnesses: readonly string[] = []): void {
+    const { node } = this.#context
+    if (this.#isCutOff) throw new HearsayError('ERR_UNAVAILABLE', `gateway ${node.name} is cut off from its LAN pool`)
+    if (!this.#catalog.isReady || !this.#isInPoolOf(witnesses))
+      throw new HearsayError('ERR_NOT_CAUGHT_UP', `gateway ${node.name} does not have its datacenter's catalog yet`)
+  }
+
+  #findings(): Finding[] {
+    const { host, membership, node } = this.#context
+    const names = this.#awaited.filter(
+      (name) => node.member(name) === undefined && !membership.serf.layer.hasLeft(name),
+    )
+    if (names.length === 0 || host.elapsed() - this.#startedAt >= this.#maxWaitMs) return []
+    const message = `this gateway has restarted, and waits for ${names.join(', ')} before it serves other datacenters`
+    const advice = 'Start those members, or run "hearsay remove NAME --force" for each that will not return'
+    return [{ code: 'ERR_NOT_CAUGHT_UP', message, advice }]
+  }
+
+  #isInPoolOf(witnesses: readonly string[]): boolean {
+    this.#awaited = []
+    const now = this.#context.host.elapsed()
+    const isSettled = (instance = ''): boolean => now >= (this.#settledAt.get(instance) ?? Infinity)
+    const uptimeMs = now - this.#startedAt
+    if (witnesses.length === 0 || uptimeMs >= this.#maxWaitMs) return true
+    if (witnesses.some((witness) => isSettled(witness.slice(0, 12)))) return true
+    const gateways = this.#catalog.view.instances(GATEWAY_SERVICE).map(({ node }) => node.name)
+    const silent: string[] = []
+    let returned = 0
+    for (const witness of witnesses) {
+      const [, , address = '', name = ''] = WITNESS.exec(witness) ?? []
+      const successor = this.#live.find((member) => member.name === name || member.address === address)
+      if (successor !== undefined && !isSettled(successor.instance)) return false
+      if (successor !== undefined) returned += Number(!gateways.includes(successor.name))
+      else if (!this.#hasExited(witness, address, name)) silent.push(name)
+    }
+    // A single witness was the only member. Other members that have returned show that the whole pool has restarted.
+    if (uptimeMs < SETTLE_MS) return false
+    if (witnesses.length > 1 && returned <= silent.length) this.#awaited = silent
+    return this.#awaited.length === 0
+  }
+
+  #hasExited(witness: string, address: string, node: string): boolean {
+    if (this.#exited.has(witness) || this.#context.membership.serf.layer.hasLeft(node)) return true
+    if (address === '' || this.#tried.has(witness) || this.#tried.size >= 2 * MAX_WITNESSES) return false
+    this.#tried.add(witness)
+    const { host, port } = parseAddress(address)
+    const { membership } = this.#context
+    const check = ([peer]: readonly PeerId[]): void => {
+      if (peer === undefined || this.#context.node.isClosed) return
+      this.#context.run(() => membership.swim.layer.checkExit({ node, peer }, () => this.#exited.set(witness, true)))
+    }
+    if (parseIp(host) !== undefined) membership.resolve(host, port).then(check, () => {}) // it stays silent
+    return false
+  }
+
+  #readMembers(settledAt: (instance: string) => number): void {
+    const isLive = ({ status, instance }: Member): boolean =>
+      instance !== undefined && (status === 'alive' || status === 'suspect')
+    this.#live = this.#context.node.members().filter(isLive)
+    this.#settledAt = new Map(this.#live.map(({ instance = '' }) => [instance, settledAt(instance)]))
+  }
+}

@@ -1,0 +1,175 @@
+import { ByteWriter } from '../../base/encoding/byte-writer.ts'
+import { VarintReader } from '../../base/varint.ts'
+import { type Addresses, BYTES, type Field, FLAG, list, optional, record, TEXT, UINT } from '../../core/fields.ts'
+import { NODE_DESCRIPTION, type NodeDescription, SERVICE, type Service } from '../catalog/index.ts'
+import type { Datacenter, DatacenterState } from './api.ts'
+
+/** The rpc methods of a gateway. It serves `list` only in the LAN pool, and the others in both pools. */
+export const METHODS = {
+  ping: 'hearsay.federation.ping',
+  pull: 'hearsay.federation.pull',
+  call: 'hearsay.federation.call',
+  list: 'hearsay.federation.list',
+} as const
+
+/** The service under which gateways appear in the catalog of their datacenter. */
+export const GATEWAY_SERVICE = 'hearsay-gateway'
+/** The most datacenters that a gateway tracks. */
+export const MAX_DATACENTERS = 512
+/** The most entries in one {@link Chunk}. */
+export const MAX_CHUNK_ENTRIES = 4096
+/** The most items in {@link Pulled.witnesses}. */
+export const MAX_WITNESSES = 8
+
+/** A part of a datacenter's catalog. */
+export interface Scope {
+  readonly datacenter: string
+  /** In lowercase. Empty for all services. */
+  readonly service: string
+  /** Whether it is limited to services that have an instance with `replicate: true`. */
+  readonly isReplicated: boolean
+}
+
+/** A position in a feed. `epoch` identifies the feed, and `base` is its last sequence number when the transfer began. */
+export interface Cursor {
+  readonly epoch: string
+  readonly sequence: number
+  readonly base: number
+}
+
+/** Asks for the changes after a cursor, and waits up to `waitMs` for one. `ageMs` is the age of the caller's copy. */
+export interface Pull {
+  readonly scope: Scope
+  readonly cursor: Cursor
+  readonly waitMs: number
+  readonly ageMs?: number | undefined
+  readonly witnesses?: readonly string[] | undefined
+}
+
+/** Sets a node (if `id` is empty) or one of its instances, or deletes it if there is no value. */
+export interface Entry {
+  readonly nodeName: string
+  readonly id: string
+  readonly node?: NodeDescription | undefined
+  readonly service?: Service | undefined
+}
+
+/** Encoded entries. `isReset` starts a full copy. Nothing is applied before a chunk without `hasMore`. */
+export interface Chunk {
+  readonly cursor: Cursor
+  readonly isReset: boolean
+  readonly hasMore: boolean
+  readonly entries: readonly Uint8Array[]
+}
+
+/** The response to a {@link Pull}. `heldMs` is how long the gateway waited, and `ageMs` the age of its own copy. */
+export interface Pulled extends Chunk {
+  readonly heldMs: number
+  readonly ageMs: number
+  /** Some members of the gateway's LAN pool. A remote gateway returns them with its requests. */
+  readonly witnesses?: readonly string[] | undefined
+}
+
+/** A request for a handler of `federation.handle()`. */
+export interface Call {
+  readonly datacenter: string
+  readonly method: string
+  readonly payload: Uint8Array
+  readonly timeoutMs: number
+  readonly idempotent: boolean
+  readonly witnesses?: readonly string[] | undefined
+}
+
+/** The outcome of a handler. Its errors travel in the response, so that they are not taken for those of a gateway. */
+export interface Outcome {
+  readonly gateway: string
+  readonly payload: Uint8Array
+  readonly error?: { readonly code: string; readonly message: string } | undefined
+}
+
+/** Converts a value to and from an rpc payload. `decode` throws `WireError`. */
+export interface PayloadCodec<T> {
+  encode(value: T): Uint8Array
+  decode(bytes: Uint8Array): T
+}
+
+const STATES: readonly DatacenterState[] = ['syncing', 'current', 'stale', 'expired']
+const STATE: Field<DatacenterState> = {
+  write: (sink, state) => sink.byte(STATES.indexOf(state)),
+  read: (reader, addresses) => STATES[UINT.read(reader, addresses)] ?? 'syncing',
+}
+/** A duration, sent in microseconds. */
+const MS: Field<number> = {
+  write: (sink, ms, addresses) => UINT.write(sink, Math.max(0, Math.round(1000 * ms)), addresses),
+  read: (reader, addresses) => UINT.read(reader, addresses) / 1000,
+}
+const CURSOR = record<Cursor>({ epoch: TEXT, sequence: UINT, base: UINT })
+const SCOPE = record<Scope>({ datacenter: TEXT, service: TEXT, isReplicated: FLAG })
+const WITNESSES = optional(list(TEXT, MAX_WITNESSES))
+
+/** The payload of `pull`. */
+export const PULL: PayloadCodec<Pull> = codecOf(
+  record<Pull>({ scope: SCOPE, cursor: CURSOR, waitMs: MS, ageMs: optional(MS), witnesses: WITNESSES }),
+)
+/** The response to `pull`. */
+export const PULLED: PayloadCodec<Pulled> = codecOf(
+  record<Pulled>({
+    cursor: CURSOR,
+    isReset: FLAG,
+    hasMore: FLAG,
+    entries: list(BYTES, MAX_CHUNK_ENTRIES),
+    heldMs: MS,
+    ageMs: MS,
+    witnesses: WITNESSES,
+  }),
+)
+/** An item of {@link Chunk.entries}. */
+export const ENTRY: PayloadCodec<Entry> = codecOf(
+  record<Entry>({ nodeName: TEXT, id: TEXT, node: optional(NODE_DESCRIPTION), service: optional(SERVICE) }),
+)
+/** The payload of `call`. */
+export const CALL: PayloadCodec<Call> = codecOf(
+  record<Call>({
+    datacenter: TEXT,
+    method: TEXT,
+    payload: BYTES,
+    timeoutMs: MS,
+    idempotent: FLAG,
+    witnesses: WITNESSES,
+  }),
+)
+/** The response to `call`. */
+export const OUTCOME: PayloadCodec<Outcome> = codecOf(
+  record<Outcome>({ gateway: TEXT, payload: BYTES, error: optional(record({ code: TEXT, message: TEXT })) }),
+)
+/** The response to `list`. The first item is the local datacenter, which is `syncing` if the list may be incomplete. */
+export const DATACENTERS: PayloadCodec<readonly Datacenter[]> = codecOf(
+  list(
+    record<Datacenter>({
+      name: TEXT,
+      isLocal: FLAG,
+      state: STATE,
+      ageMs: optional(MS),
+      rttMs: optional(MS),
+      gateways: list(TEXT, 65_536),
+    }),
+    MAX_DATACENTERS + 1,
+  ),
+)
+
+/** Returns a key that is unique to a scope. */
+export function keyOf({ datacenter, service, isReplicated }: Scope): string {
+  return `${datacenter}/${Number(isReplicated)}/${service}`
+}
+
+function codecOf<T>(field: Field<T>): PayloadCodec<T> {
+  const addresses = {} as Addresses // no field holds a peer id
+  return {
+    encode(value) {
+      const writer = new ByteWriter()
+      field.write(writer, value, addresses)
+      return writer.toBytes()
+    },
+    decode: (bytes) => field.read(new VarintReader(bytes), addresses),
+  }
+}

@@ -1,0 +1,266 @@
+import { toBase64 } from '../../plugin-api/base64.ts'
+import type { KeyResponse } from '../../codec/index.ts'
+import { HearsayError } from '../../base/errors.ts'
+import { fingerprint } from '../../transport/keyring.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { DEFAULT_KEEP_MS, findGrant } from './authorization.ts'
+import type { RetiringKeys } from './key-api.ts'
+import type { KeyOperation } from './key-query-handlers.ts'
+import type { KeyringManager } from './keyring-manager.ts'
+import { responseError, isLive, type KeyQueryClient } from './key-query-client.ts'
+import { readRetiring, writeRetiring } from './keyring-file.ts'
+
+/**
+ * The poll interval for returning members, in milliseconds. It is short because a returning member cannot decrypt
+ * probes and would soon be marked failed.
+ */
+const POLL_INTERVAL_MS = 500
+/** The query timeout for a returning member, in milliseconds. It is short because each key is tried in turn. */
+const RESPONSE_TIMEOUT_MS = 1000
+const RETRY_MS = 10_000
+
+/**
+ * Removes old keys once every member has the new one. A member that was offline during the rotation can still join with
+ * an old key, and is then given the new key.
+ */
+export class KeyDeprecation {
+  readonly #context: PluginContext
+  readonly #client: KeyQueryClient
+  readonly #keyringManager: KeyringManager
+  #state: RetiringKeys | undefined
+  /** The earliest time of the next attempt, by member name. The key `''` stands for the removal of the old keys. */
+  readonly #notBefore = new Map<string, number>()
+  #queue: Promise<unknown> = Promise.resolve()
+  #isScheduled = false
+  /** Set while a rotation is in progress, which pauses polling. */
+  #isPaused = false
+
+  constructor(context: PluginContext, client: KeyQueryClient, keyringManager: KeyringManager) {
+    this.#context = context
+    this.#client = client
+    this.#keyringManager = keyringManager
+    context.hook('start', () => this.#start())
+  }
+
+  get state(): RetiringKeys | undefined {
+    return this.#state
+  }
+
+  /**
+   * Marks a key as deprecated and records the offline members that may have no other key. Nothing is removed before
+   * {@link finish}.
+   * @throws {HearsayError} If the state cannot be persisted.
+   */
+  async begin(old: Uint8Array, offline: readonly string[], keepMs: number, signed: string | undefined): Promise<void> {
+    this.#isPaused = true
+    await this.#queue
+    const keys = [...new Set([...(this.#state?.keys ?? []), fingerprint(old)])]
+    const authorization = `${this.#state?.authorization ?? ''} ${signed ?? ''}`.trim()
+    await this.#save({ keys, awaited: this.#withAwaited(offline, keepMs), ...(authorization && { authorization }) })
+  }
+
+  /** The state that another member needs to take over, or `undefined` if no old key is left. */
+  get unfinished(): RetiringKeys | undefined {
+    const keys = this.#oldKeys().map(fingerprint)
+    return this.#state && keys.length > 0 ? { ...this.#state, keys } : undefined
+  }
+
+  /** Takes over from a leaving member, unless this node could not remove the keys. Returns whether it has. */
+  async adopt({ keys, awaited, authorization: signed = '' }: RetiringKeys): Promise<boolean> {
+    const { trust } = this.#context
+    const canRemove = (key: string): boolean =>
+      this.#keyringManager.keyring.fingerprints.indexOf(key) > 0 &&
+      (trust === undefined || findGrant(trust, signed, 'remove', key) !== undefined)
+    const isAdopted = await this.#exclusively(async () => {
+      const unique = [...new Set(keys)]
+      if (this.#isPaused || unique.length === 0 || !unique.every(canRemove)) return false
+      const own = this.#state
+      const authorization = [...new Set(`${signed} ${own?.authorization ?? ''}`.trim().split(' '))].join(' ')
+      await this.#save({
+        keys: [...new Set([...(own?.keys ?? []), ...unique])],
+        awaited: { ...awaited, ...own?.awaited },
+        ...(authorization && { authorization }),
+      })
+      return true
+    })
+    this.#schedule()
+    return isAdopted === true
+  }
+
+  /** Adds members that still need the new key. */
+  async addAwaited(names: readonly string[], keepMs: number): Promise<void> {
+    if (this.#state === undefined || names.length === 0) return
+    await this.#save({ ...this.#state, awaited: this.#withAwaited(names, keepMs) })
+  }
+
+  /**
+   * Removes the old keys now if no member is awaited, and otherwise schedules their removal.
+   * @returns The number of members that removed the keys, or `undefined` if removal is still pending.
+   */
+  async finish(): Promise<number | undefined> {
+    const removed = await this.#exclusively(() => this.#remove())
+    this.resume()
+    return removed
+  }
+
+  /** Resumes polling after a rotation, whether it succeeded or not. */
+  resume(): void {
+    this.#isPaused = false
+    this.#schedule()
+  }
+
+  /** Resumes any deprecation that a previous instance of the node left unfinished. */
+  #start(): void {
+    const { host } = this.#context
+    const { path } = this.#keyringManager
+    try {
+      this.#state = path === undefined ? undefined : readRetiring(host.files, path)
+    } catch (error) {
+      const warning = { code: 'ERR_FILE', message: (error as Error).message }
+      host.schedule(0, () => this.#context.warn(warning)) // deferred until listeners are attached
+    }
+    this.#schedule()
+  }
+
+  #withAwaited(names: readonly string[], keepMs: number): Readonly<Record<string, number>> {
+    const until = this.#context.host.wallClock() + keepMs
+    const all = { ...Object.fromEntries(names.map((name) => [name, until])), ...this.#state?.awaited }
+    return Object.fromEntries(Object.entries(all).filter(([name]) => !this.#willNotReturn(name)))
+  }
+
+  #willNotReturn(name: string): boolean {
+    const { trust, membership } = this.#context
+    return membership.serf.layer.isPruned(name) || trust?.isRevoked(trust.publicKeyOf(name) ?? '') === true
+  }
+
+  #schedule(): void {
+    if (this.#state === undefined || this.#isScheduled || this.#context.node.isClosed) return
+    this.#isScheduled = true
+    this.#context.host.schedule(POLL_INTERVAL_MS, () => void this.#pollAndReschedule())
+  }
+
+  async #pollAndReschedule(): Promise<void> {
+    await this.#exclusively(() => this.#poll())
+    this.#isScheduled = false
+    this.#schedule()
+  }
+
+  #exclusively<T>(work: () => Promise<T>): Promise<T | undefined> {
+    const done = this.#queue.then(work).catch((error: unknown) => this.#onError(error))
+    this.#queue = done
+    return done
+  }
+
+  #onError(error: unknown): undefined {
+    if (this.#context.node.isClosed) return undefined
+    if (!(error instanceof HearsayError)) throw error
+    this.#context.warn({ code: error.code, message: `old keys have not been removed yet: ${error.message}` })
+    return undefined
+  }
+
+  async #poll(): Promise<void> {
+    const { node, host } = this.#context
+    if (this.#state === undefined || this.#isPaused) return
+    const waiting = Object.entries(this.#state.awaited).filter(
+      ([name, until]) => until > host.wallClock() && !this.#willNotReturn(name),
+    )
+    const remaining: [string, number][] = []
+    for (const [name, until] of waiting) {
+      if (!isLive(node.member(name))) this.#notBefore.delete(name)
+      else if (this.#isDue(name) && (await this.#sendPrimaryKey(name))) continue
+      remaining.push([name, until])
+    }
+    if (remaining.length < Object.keys(this.#state.awaited).length) {
+      await this.#save({ ...this.#state, awaited: Object.fromEntries(remaining) })
+    }
+    if (remaining.length === 0 && this.#isDue('')) await this.#remove()
+  }
+
+  /** Returns whether an attempt is due and, if so, starts its retry delay. */
+  #isDue(target: string): boolean {
+    const now = this.#context.host.wallClock()
+    if ((this.#notBefore.get(target) ?? 0) > now) return false
+    this.#notBefore.set(target, now + RETRY_MS)
+    return true
+  }
+
+  /**
+   * Sends the primary key to a member, unless another member has done so. The query is encrypted with each key in turn,
+   * since it is unknown which key the member has.
+   */
+  async #sendPrimaryKey(name: string): Promise<boolean> {
+    const { membership } = this.#context
+    const peer = membership.peerOf(name)
+    const [primary, ...others] = this.#keyringManager.keyring.keys as [Uint8Array, ...Uint8Array[]]
+    if (peer === undefined) return false
+    try {
+      for (const key of [...others, primary]) {
+        membership.setPeerKey(peer, key)
+        const listed = await this.#request('list', undefined, name)
+        if (listed === undefined) continue
+        if (listed.primaryKey === toBase64(primary)) return true
+        // A key that this node lacks is from a later rotation, which must not be undone.
+        if (!others.some((other) => encryptsWith(listed, toBase64(other)))) return false
+        if ((await this.#request('install', primary, name)) && (await this.#request('use', primary, name))) return true
+      }
+      return false
+    } finally {
+      membership.setPeerKey(peer, undefined)
+    }
+  }
+
+  /** Returns a member's response, if it reports success. */
+  async #request(operation: KeyOperation, key: Uint8Array | undefined, name: string): Promise<KeyResponse | undefined> {
+    const responses = await this.#client.send(operation, key, {
+      nodes: [name],
+      timeoutMs: RESPONSE_TIMEOUT_MS,
+      tries: 1,
+      authorization: this.#state?.authorization,
+    })
+    const response = responses.get(name)
+    if (this.#context.trust !== undefined && response?.isSuccess === false)
+      this.#context.warn({
+        code: 'ERR_OPERATOR_KEY',
+        message: `${name} refused the new key: ${response.message}`,
+        peer: name,
+      })
+    return response?.isSuccess === true ? response : undefined
+  }
+
+  /** Removes the old keys, unless a member still encrypts with one and would be disconnected. */
+  async #remove(): Promise<number | undefined> {
+    const old = this.#oldKeys()
+    if (Object.keys(this.#state?.awaited ?? {}).length > 0) return undefined
+    const primary = toBase64(this.#keyringManager.keyring.keys[0] as Uint8Array)
+    const listed = await this.#client.send('list')
+    const late = [...listed].filter(([, response]) => !encryptsWith(response, primary)).map(([name]) => name)
+    await this.addAwaited(late, DEFAULT_KEEP_MS)
+    if (late.length > 0) return undefined
+    for (const key of old) {
+      const errors = [
+        ...(await this.#client.send('remove', key, { authorization: this.#state?.authorization })).values(),
+      ].filter((response) => responseError(response) !== undefined)
+      if (errors.length > 0) return undefined
+    }
+    await this.#save(undefined)
+    return listed.size
+  }
+
+  /** Returns the deprecated keys still in the keyring, except one that has become the primary key again. */
+  #oldKeys(): readonly Uint8Array[] {
+    const [, ...others] = this.#keyringManager.keyring.keys
+    return others.filter((key) => this.#state?.keys.includes(fingerprint(key)))
+  }
+
+  async #save(state: RetiringKeys | undefined): Promise<void> {
+    const { path, writer } = this.#keyringManager
+    if (path !== undefined) await writeRetiring(writer, path, state)
+    this.#state = state
+    if (state === undefined) this.#notBefore.clear()
+  }
+}
+
+/** Serf 0.9.2 and earlier do not report their primary key, and are assumed to use it. */
+function encryptsWith(response: KeyResponse | undefined, key: string): boolean {
+  return response?.isSuccess === true && (response.primaryKey === key || response.primaryKey === '')
+}

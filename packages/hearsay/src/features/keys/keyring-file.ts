@@ -1,0 +1,110 @@
+import { toBase64 } from '../../plugin-api/base64.ts'
+import { HearsayError } from '../../base/errors.ts'
+import { toHex } from '../../base/hex.ts'
+import { sha256 } from '../../base/sha256.ts'
+import { hasKey, parseKey } from '../../transport/keyring.ts'
+import { fileError } from '../../host/file-error.ts'
+import type { FileSystem } from '../../host/file-system.ts'
+import { type FileWriter, readJson, writeSecretJson } from '../../plugin-api/json-file.ts'
+import type { RetiringKeys } from './key-api.ts'
+
+/** Enough for a thousand keys, while a wrong path cannot exhaust memory. */
+const LIMIT = { maxBytes: 65_536, code: 'ERR_BAD_KEY', kind: 'a keyring' } as const
+const MISSING = Symbol('missing')
+
+/**
+ * Reads a keyring file in the format of Serf's `-keyring-file`: a JSON array of base64 keys, primary key first.
+ * @returns `undefined` if the file does not exist.
+ * @throws {HearsayError} `ERR_BAD_KEY` if the contents are invalid; `ERR_FILE` if the file cannot be read.
+ */
+export function readKeyringFile(files: FileSystem, path: string): readonly Uint8Array[] | undefined {
+  const list = readJson(files, path, MISSING, LIMIT)
+  if (list === MISSING) return undefined
+  const keys = checkList(list, path).map((key, i) => parseKeyAt(key, `${path}, key ${i + 1}`))
+  return keys.filter((key, i) => !hasKey(keys.slice(0, i), key))
+}
+
+/**
+ * Writes a keyring file atomically.
+ * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+ */
+export function writeKeyringFile(writer: FileWriter, path: string, keys: readonly Uint8Array[]): Promise<void> {
+  return writeSecretJson(writer, path, keys.map(toBase64))
+}
+
+/**
+ * Reads the deprecation state, or returns `undefined` if there is none. It is kept next to the keyring file, and
+ * contains only fingerprints.
+ * @throws {HearsayError} `ERR_FILE`.
+ */
+export function readRetiring(files: FileSystem, keyringPath: string): RetiringKeys | undefined {
+  const path = `${keyringPath}.retiring`
+  const value = readJson(files, path, MISSING)
+  if (value === MISSING) return undefined
+  if (isRetiring(value)) return value
+  const advice = 'delete it, and remove old keys with "hearsay keys remove"'
+  throw new HearsayError('ERR_FILE', `${path} is not a valid list of retiring keys: ${advice}`)
+}
+
+/**
+ * Writes the deprecation state, or deletes its file if `state` is `undefined`.
+ * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+ */
+export async function writeRetiring(
+  writer: FileWriter,
+  keyringPath: string,
+  state: RetiringKeys | undefined,
+): Promise<void> {
+  const path = `${keyringPath}.retiring`
+  if (state !== undefined) return writeSecretJson(writer, path, state)
+  await writer.files.remove(path).catch((error: unknown) => {
+    throw fileError(error, path)
+  })
+}
+
+/** The history of a node's keys, in a file next to the keyring. Keys appear as their {@link hashKey}. */
+export interface KeyHistory {
+  /** The keys that were removed, or replaced as the primary key, oldest first. */
+  readonly retired: readonly string[]
+  /** The key that was installed last. */
+  readonly installed?: string | undefined
+  /** The estimate of `NodeKeys.usage`, and the fingerprint of the key that it applies to. */
+  readonly usage?: { readonly key: string; readonly ratio: number }
+}
+
+/** Returns the SHA-256 hash of a key, whose start is its fingerprint. */
+export function hashKey(key: Uint8Array): string {
+  return toHex(sha256(key))
+}
+
+/** Reads the history of a keyring, which is empty if it has no file. @throws {HearsayError} `ERR_FILE`. */
+export function readKeyHistory(files: FileSystem, keyringPath: string): KeyHistory {
+  const path = `${keyringPath}.history`
+  const history = readJson(files, path, { retired: [] }) as KeyHistory | null | undefined
+  if (Array.isArray(history?.retired) && Number.isFinite(history.usage?.ratio ?? 0)) return history
+  throw new HearsayError('ERR_FILE', `${path} is not a valid history of keys: delete it, and check the configured key`)
+}
+
+/** Returns whether parsed JSON is a deprecation state. */
+export function isRetiring(value: unknown): value is RetiringKeys {
+  if (typeof value !== 'object' || value === null) return false
+  const { keys, awaited, authorization = '' } = value as Partial<RetiringKeys>
+  if (typeof authorization !== 'string') return false
+  const isListed = Array.isArray(keys) && keys.every((key) => typeof key === 'string')
+  const isMap = typeof awaited === 'object' && awaited !== null
+  return isListed && isMap && Object.values(awaited).every((until) => typeof until === 'number')
+}
+
+function checkList(list: unknown, path: string): readonly string[] {
+  if (Array.isArray(list) && list.length > 0 && list.every((key) => typeof key === 'string')) return list
+  const advice = 'fix it, or copy the keyring of another member'
+  throw new HearsayError('ERR_BAD_KEY', `${path} is not a JSON array of base64 keys, such as ["…"]: ${advice}`)
+}
+
+function parseKeyAt(key: string, location: string): Uint8Array {
+  try {
+    return parseKey(key)
+  } catch (error) {
+    throw new HearsayError('ERR_BAD_KEY', `${location}: ${(error as Error).message}`)
+  }
+}

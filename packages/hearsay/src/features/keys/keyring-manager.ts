@@ -1,0 +1,110 @@
+import { badOption, HearsayError } from '../../base/errors.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { hasKey, type Keyring } from '../../transport/keyring.ts'
+import { type FileWriter, fileWriter, writeSecretJson } from '../../plugin-api/json-file.ts'
+import type { KeyringEdit } from './keyring-edits.ts'
+import { hashKey, type KeyHistory, readKeyHistory, readKeyringFile, writeKeyringFile } from './keyring-file.ts'
+
+/** Enough for a daily rotation over eleven years. */
+const MAX_RETIRED = 4096
+
+/**
+ * Fills a node's keyring from its file or, if the file does not exist, creates the file when the node starts.
+ * @returns `undefined` if encryption is disabled.
+ * @throws {HearsayError} `ERR_NO_SUCH_FILE` if neither the file nor the `key` option provides keys;
+ *   `ERR_BAD_KEY`; `ERR_FILE`.
+ */
+export function loadKeyring(context: PluginContext, path: string | undefined): KeyringManager | undefined {
+  const { keyring, host } = context
+  const writer = fileWriter(context)
+  if (path === undefined) return keyring && new KeyringManager(keyring, writer, undefined)
+  if (keyring === undefined) {
+    throw badOption(`the node is not encrypted: pass ${path} as its "keyring" option`)
+  }
+  const fromFile = readKeyringFile(host.files, path)
+  const hasOption = keyring.keys.length > 0
+  if (fromFile !== undefined && !keyring.keys.every((key) => hasKey(fromFile, key))) {
+    const advice =
+      'after a key rotation, update the configured key; delete the file only if the whole cluster uses "key"'
+    const message = `"key" is ignored, because the keyring ${path} exists and has other keys: ${advice}`
+    context.hook('start', () => context.warn({ code: 'ERR_BAD_KEY', message }))
+  }
+  if (fromFile === undefined && !hasOption) {
+    const advice = 'copy the keyring of another member, or set "key" to create it'
+    throw new HearsayError('ERR_NO_SUCH_FILE', `the keyring ${path} does not exist: ${advice}`)
+  }
+  const manager = new KeyringManager(keyring, writer, path)
+  if (fromFile === undefined) context.hook('start', () => manager.save())
+  else keyring.replace(fromFile, 0) // the option may hold a key that was removed long ago
+  return manager
+}
+
+/** Applies changes to a node's keyring one at a time, and persists them if the node has a keyring file. */
+export class KeyringManager {
+  readonly keyring: Keyring
+  /** The path of the keyring file, or `undefined` if the keys are only in memory. */
+  readonly path: string | undefined
+  readonly writer: FileWriter
+  history: KeyHistory
+  #queue: Promise<unknown> = Promise.resolve()
+
+  constructor(keyring: Keyring, writer: FileWriter, path: string | undefined) {
+    this.keyring = keyring
+    this.writer = writer
+    this.path = path
+    this.history = path === undefined ? { retired: [] } : readKeyHistory(writer.files, path)
+  }
+
+  /**
+   * Writes the current keys to the file.
+   * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+   */
+  save(): Promise<void> {
+    return this.#enqueue(() => this.#write(this.keyring.keys))
+  }
+
+  /**
+   * Applies an edit. The file is written first, so the keyring stays unchanged if the write fails.
+   * @throws {HearsayError} Any error from the edit; `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+   */
+  change(edit: KeyringEdit | ((keys: readonly Uint8Array[]) => Promise<readonly Uint8Array[]>)): Promise<void> {
+    return this.#enqueue(async () => {
+      const keys = await edit(this.keyring.keys)
+      const before = this.keyring.keys
+      if (isSame(keys, before)) return
+      const retired = before.filter((key, i) => !hasKey(i === 0 ? keys.slice(0, 1) : keys, key)).map(hashKey)
+      const added = keys.find((key) => !hasKey(before, key))
+      await this.#writeHistory({
+        retired: [...new Set([...this.history.retired, ...retired])].slice(-MAX_RETIRED),
+        ...(added && { installed: hashKey(added) }),
+      })
+      await this.#write(keys)
+      this.keyring.replace(keys)
+    })
+  }
+
+  /** Saves the usage of the primary key. @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`. */
+  saveUsage(usage: NonNullable<KeyHistory['usage']>): Promise<void> {
+    return this.#enqueue(() => this.#writeHistory({ usage }))
+  }
+
+  async #writeHistory(changes: Partial<KeyHistory>): Promise<void> {
+    const history = { ...this.history, ...changes }
+    if (this.path !== undefined) await writeSecretJson(this.writer, `${this.path}.history`, history)
+    this.history = history
+  }
+
+  #enqueue(work: () => Promise<void>): Promise<void> {
+    const done = this.#queue.then(work)
+    this.#queue = done.catch(() => {})
+    return done
+  }
+
+  async #write(keys: readonly Uint8Array[]): Promise<void> {
+    if (this.path !== undefined) await writeKeyringFile(this.writer, this.path, keys)
+  }
+}
+
+function isSame(a: readonly Uint8Array[], b: readonly Uint8Array[]): boolean {
+  return a.length === b.length && a.every((key, i) => hasKey(b.slice(i, i + 1), key))
+}

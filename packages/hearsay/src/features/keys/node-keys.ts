@@ -1,0 +1,227 @@
+import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
+import { checkOptionTypes } from '../../node/option-types.ts'
+import type { KeyResponse } from '../../codec/index.ts'
+import { badOption, HearsayError } from '../../base/errors.ts'
+import { fingerprint, hasKey, type KeyInput, parseKey } from '../../transport/keyring.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { authorize, CHANGE_OPTION_TYPES, FINGERPRINT } from './authorization.ts'
+import type {
+  KeyChangeOptions,
+  KeyOptions,
+  KeyReport,
+  ListKeysOptions,
+  RetiringKeys,
+  RotateOptions,
+  RotationStep,
+} from './key-api.ts'
+import type { KeyringManager } from './keyring-manager.ts'
+import { type KeyResponses, type KeySender, KeyQueryClient } from './key-query-client.ts'
+import { KeyDeprecation } from './key-deprecation.ts'
+import { handOverDeprecation } from './deprecation-handover.ts'
+import { trackKeyUsage } from './key-usage.ts'
+import { errorsByMember, rotate } from './rotate.ts'
+
+/**
+ * Manages the encryption keys of the whole cluster, including Serf agents. Available as `node.keys`.
+ *
+ * Each member decrypts with any key in its keyring and encrypts with its primary key. The methods reject with
+ * `ERR_UNSUPPORTED` if encryption is disabled, `ERR_ABORTED` if their signal is aborted, and `ERR_CLOSED` if the node
+ * is closed. In strict mode, a change rejects with `ERR_OPERATOR_KEY` unless an operator has signed it.
+ *
+ * @example
+ * for await (const { phase } of node.keys.rotate()) console.log(phase)
+ */
+export class NodeKeys {
+  readonly #context: PluginContext
+  /** `undefined` if encryption is disabled. */
+  readonly #keyringManager: KeyringManager | undefined
+  readonly #client: KeyQueryClient
+  readonly #deprecation: KeyDeprecation | undefined
+  readonly #usage: (() => number) | undefined
+  #isRotating = false
+
+  /** @internal */
+  constructor(context: PluginContext, sender: KeySender, keyringManager: KeyringManager | undefined) {
+    this.#context = context
+    this.#keyringManager = keyringManager
+    this.#usage = keyringManager && trackKeyUsage(context, keyringManager)
+    this.#client = new KeyQueryClient(context.node, sender)
+    this.#deprecation = keyringManager && new KeyDeprecation(context, this.#client, keyringManager)
+    if (this.#deprecation !== undefined)
+      handOverDeprecation(context, this.#deprecation, keyringManager?.path !== undefined)
+  }
+
+  /** The fingerprints of this node's keys, primary key first. Empty if encryption is disabled. */
+  get ring(): readonly string[] {
+    return this.#keyringManager?.keyring.fingerprints ?? []
+  }
+
+  /**
+   * The estimated share of the messages that are safe under the primary key that the cluster has encrypted. Rotate the key
+   * before it reaches 1. It survives a restart only with a keyring file.
+   */
+  get usage(): number {
+    return this.#usage?.() ?? 0
+  }
+
+  /** Old keys that this node will remove once every member has the new key, or `undefined` if there are none. */
+  get retiring(): RetiringKeys | undefined {
+    return this.#deprecation?.state
+  }
+
+  /**
+   * Lists the keys of all live members.
+   *
+   * @example
+   * const { keys, primaryKeys } = await node.keys.list()
+   */
+  async list(options: ListKeysOptions = {}): Promise<KeyReport> {
+    checkOptionTypes(options, { reveal: ['boolean'], signal: ['object'] })
+    const { reveal = false, signal } = options
+    this.#assertEncrypted()
+    return toReport(this.#context, await this.#client.send('list', undefined, signalOption(signal)), reveal)
+  }
+
+  /**
+   * Adds a key to the keyring of every live member. Members can then decrypt with the key, but do not encrypt with it
+   * yet.
+   *
+   * @throws {HearsayError} `ERR_BAD_KEY` if the key is invalid.
+   * @example
+   * const { errors } = await node.keys.install(key)
+   */
+  async install(key: KeyInput, options: KeyChangeOptions = {}): Promise<KeyReport> {
+    const request = this.#request('install', key, options)
+    return toReport(this.#context, await this.#client.send('install', parseKey(key), request))
+  }
+
+  /**
+   * Makes an installed key the primary key of every live member.
+   *
+   * @param key - The key or its fingerprint.
+   * @throws {HearsayError} `ERR_BAD_KEY` if a member does not have the key.
+   * @example
+   * await node.keys.use(key)
+   */
+  async use(key: KeyInput, options: KeyChangeOptions = {}): Promise<KeyReport> {
+    const request = this.#request('use', key, options)
+    const { bytes, text, responses } = await this.#find(key, request.signal)
+    const missing = memberNames(
+      responses,
+      ({ isSuccess, message, keys }) => isSuccess && message === '' && !keys.includes(text),
+    )
+    if (missing.length === 0) return toReport(this.#context, await this.#client.send('use', bytes, request))
+    const advice = 'install it first, or those members would be disconnected'
+    throw new HearsayError(
+      'ERR_BAD_KEY',
+      `key ${fingerprint(bytes)} is not installed on ${missing.join(', ')}: ${advice}`,
+    )
+  }
+
+  /**
+   * Removes a key from every live member. An offline member that has no other key will be unable to rejoin.
+   *
+   * @param key - The key or its fingerprint.
+   * @throws {HearsayError} `ERR_KEY_IN_USE` if it is a member's primary key; `ERR_BAD_KEY` if no member has it.
+   * @example
+   * await node.keys.remove(key)
+   */
+  async remove(key: KeyInput, options: KeyChangeOptions = {}): Promise<KeyReport> {
+    const request = this.#request('remove', key, options)
+    const { bytes, text, responses } = await this.#find(key, request.signal)
+    const users = memberNames(responses, ({ primaryKey }) => primaryKey === text)
+    if (users.length === 0) return toReport(this.#context, await this.#client.send('remove', bytes, request))
+    const advice = 'switch to another key first, or those members would be disconnected'
+    throw new HearsayError('ERR_KEY_IN_USE', `key ${fingerprint(bytes)} is in use on ${users.join(', ')}: ${advice}`)
+  }
+
+  /**
+   * Replaces the cluster's primary key. The old key is removed once every member has the new one, including members
+   * that are currently offline. The rotation advances only while you iterate over it.
+   *
+   * @throws {HearsayError} `ERR_UNAVAILABLE`, naming the members, if a live member does not install the new key;
+   *   `ERR_BUSY` if this node is already rotating the key; `ERR_BAD_KEY` if the key is invalid.
+   * @example
+   * for await (const { phase, key } of node.keys.rotate()) console.log(phase, key)
+   */
+  async *rotate(options: RotateOptions = {}): AsyncGenerator<RotationStep, void, undefined> {
+    const context = this.#context
+    const keyringManager = this.#assertEncrypted()
+    checkOptionTypes(options, { key: ['string', 'object'], keepMs: ['number'], ...CHANGE_OPTION_TYPES })
+    const { keepMs = 0 } = options
+    if (!(keepMs >= 0 && keepMs <= Number.MAX_SAFE_INTEGER))
+      throw badOption(`keepMs is ${keepMs}, but must be a finite number from 0`)
+    if (this.#isRotating) throw new HearsayError('ERR_BUSY', `node ${context.node.name} is already rotating the key`)
+    this.#isRotating = true
+    try {
+      yield* rotate(
+        { context, keyringManager, client: this.#client, deprecation: this.#deprecation as KeyDeprecation },
+        options,
+      )
+    } finally {
+      this.#isRotating = false
+    }
+  }
+
+  /** Validates the options of a change, and returns those of its requests. */
+  #request(operation: 'install' | 'use' | 'remove', key: KeyInput, options: KeyChangeOptions): KeyChangeOptions {
+    checkOptionTypes(options, CHANGE_OPTION_TYPES)
+    this.#assertEncrypted()
+    return { ...signalOption(options.signal), authorization: authorize(this.#context, operation, key, options) }
+  }
+
+  /** Lists the keys of all members and resolves a key or fingerprint against them. */
+  async #find(
+    key: KeyInput,
+    signal: AbortSignal | undefined,
+  ): Promise<{ readonly bytes: Uint8Array; readonly text: string; readonly responses: KeyResponses }> {
+    const { keyring } = this.#assertEncrypted()
+    const isFingerprint = typeof key === 'string' && FINGERPRINT.test(key)
+    const parsed = isFingerprint ? undefined : parseKey(key)
+    const responses = await this.#client.send('list', undefined, signalOption(signal))
+    const remoteKeys = [...responses.values()].flatMap((response) => response?.keys ?? []).map(decodeListedKey)
+    const bytes = parsed ?? [...keyring.keys, ...remoteKeys].find((known) => fingerprint(known) === key)
+    if (bytes !== undefined && (parsed === undefined || hasKey([...keyring.keys, ...remoteKeys], bytes))) {
+      return { bytes, text: toBase64(bytes), responses }
+    }
+    const problem = this.#context.trust === undefined ? 'no member has' : `${this.#context.node.name} does not have`
+    throw new HearsayError('ERR_BAD_KEY', `${problem} key ${isFingerprint ? key : fingerprint(parseKey(key))}`)
+  }
+
+  #assertEncrypted(): KeyringManager {
+    const { node } = this.#context
+    if (this.#keyringManager !== undefined) return this.#keyringManager
+    throw new HearsayError('ERR_UNSUPPORTED', `node ${node.name} has no keys: its cluster is not encrypted`)
+  }
+}
+
+function signalOption(signal: AbortSignal | undefined): KeyOptions {
+  return signal === undefined ? {} : { signal }
+}
+
+function memberNames(responses: KeyResponses, predicate: (response: KeyResponse) => boolean): string[] {
+  return [...responses].filter(([, response]) => response !== undefined && predicate(response)).map(([name]) => name)
+}
+
+/** Decodes a key in a member's response. Invalid text yields an empty key, which matches no real one. */
+function decodeListedKey(text: string): Uint8Array {
+  return fromBase64(text) ?? new Uint8Array(0)
+}
+
+function toReport(context: PluginContext, responses: KeyResponses, reveal = false): KeyReport {
+  const received = [...responses.values()].filter((response) => response !== undefined)
+  const label = (text: string): string => (reveal || FINGERPRINT.test(text) ? text : fingerprint(decodeListedKey(text)))
+  return {
+    answered: received.length,
+    expected: responses.size,
+    errors: errorsByMember(context, responses),
+    keys: countByName(received.flatMap(({ keys }) => keys).map(label)),
+    primaryKeys: countByName(received.flatMap(({ primaryKey }) => (primaryKey === '' ? [] : label(primaryKey)))),
+  }
+}
+
+function countByName(names: readonly string[]): Record<string, number> {
+  const numbers = new Map<string, number>()
+  for (const name of names) numbers.set(name, (numbers.get(name) ?? 0) + 1)
+  return Object.fromEntries([...numbers].toSorted(([, a], [, b]) => b - a))
+}

@@ -1,0 +1,41 @@
+import type { Plugin } from '../../node/plugin.ts'
+import { partitionOptions } from './protocol/options.ts'
+import type { PartitionEvent, PartitionSettings } from './partition-api.ts'
+import { Partition } from './partition.ts'
+
+export type * from './partition-api.ts'
+export type { Partition } from './partition.ts'
+export type { DataRepair } from './partition.ts'
+export { mayWrite } from './protocol/may-write.ts'
+export type { RepairProgress } from './protocol/messages.ts'
+export type { PartitionPolicy } from './protocol/options.ts'
+
+/** The options of `createNode()` that configure {@link partition}. */
+export interface PartitionPluginOptions {
+  /**
+   * Enables partition detection, which tracks whether this node is in the majority. See {@link PartitionApi.partition}.
+   * Set it on every voting member, with the same `expected` (the initial number of voters). Other members receive none
+   * of its traffic. Default: disabled.
+   */
+  readonly partition?: PartitionSettings | undefined
+}
+
+/** What {@link partition} adds to a node. */
+export interface PartitionApi {
+  /** This node's quorum status and write permission. Undefined without the `partition` option. */
+  readonly partition: Partition | undefined
+}
+
+/**
+ * The default plugin for partition detection. It does nothing without settings.
+ *
+ * @throws {OptionError} If a setting is invalid.
+ * @example
+ * function setup(context: PluginContext): void {
+ *   console.log(context.use(partition()).partition?.mayWrite)
+ * }
+ */
+export function partition(settings?: PartitionSettings): Plugin<PartitionApi, PartitionEvent> {
+  const options = settings && partitionOptions(settings)
+  return { name: 'partition', setup: (context) => ({ partition: options && new Partition(context, options) }) }
+}

@@ -1,0 +1,47 @@
+import { CHUNK_BYTES } from './protocol/manifest.ts'
+
+/** The bytes of a payload, in memory or in a file. */
+export interface Content {
+  readonly size: number
+  readonly isOnDisk: boolean
+  /**
+   * Reads a chunk.
+   *
+   * @param buffer - A buffer that the implementation may read into.
+   * @throws {HearsayError} `ERR_FILE` if the content cannot be read or has changed.
+   */
+  read(chunk: number, buffer: Uint8Array): Promise<Uint8Array>
+  /** Returns whether this content is the file at `path` and is unmodified. */
+  isAt(path: string): Promise<boolean>
+  /** Returns whether its file, if it has one, is still at its path with the same size and modification time. */
+  isInPlace(): Promise<boolean>
+  close(): Promise<void>
+}
+
+/** Payload content held in memory. */
+export class BytesContent implements Content {
+  readonly isOnDisk = false
+  readonly #bytes: Uint8Array
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes
+  }
+
+  get size(): number {
+    return this.#bytes.length
+  }
+
+  async read(chunk: number): Promise<Uint8Array> {
+    return this.#bytes.subarray(chunk * CHUNK_BYTES, (chunk + 1) * CHUNK_BYTES)
+  }
+
+  async isAt(): Promise<boolean> {
+    return false
+  }
+
+  async isInPlace(): Promise<boolean> {
+    return true
+  }
+
+  async close(): Promise<void> {}
+}

@@ -1,0 +1,161 @@
+import { badOption } from '../../base/errors.ts'
+import { decodeUtf8 } from '../../base/utf8.ts'
+import { forkSignal } from '../../node/fork-signal.ts'
+import type { Drain } from '../../node/leave.ts'
+import { rpc, type RpcApi } from '../rpc/index.ts'
+import { type Context, warnOfCallback } from '../../plugin-api/context.ts'
+import { DrainState } from '../../plugin-api/drain-state.ts'
+import type { LocalPayload, LocalPayloads } from './local-payloads.ts'
+import { isPayloadId, MAX_PAYLOADS, type PayloadOfferHandler } from './payload-api.ts'
+
+/** The rpc methods. Requests and responses are words separated by spaces. */
+const METHODS = { find: '_hearsay_find_payloads', offer: '_hearsay_offer_payload' }
+/** In a response to `find`: the member accepts offers. */
+const ACCEPTING = 'accepting'
+/** The drain's signal ends a request. */
+const NO_TIMEOUT_MS = 0x7fffffff
+const CONCURRENT_FINDS = 16
+const CONCURRENT_OFFERS = 8
+/** How long members have to report a copy before it is offered, and to start fetching a payload that was just announced. */
+const GRACE_MS = 1000
+
+/** The transfers of a node, as the handover sees them. */
+export interface HandoverHost {
+  readonly local: LocalPayloads
+  /** Returns the names of the other live members that support payloads. */
+  peers(): string[]
+  /** Resolves when the fetch of a payload has ended, if one is in progress. */
+  fetched(id: string): Promise<unknown> | undefined
+  /** Stops sharing those of the payloads whose local copy is damaged. Rejects if the node is leaving or closed. */
+  verify(ids: readonly string[]): Promise<void>
+  /** Rejects the calls that are in progress. */
+  cancelCalls(): void
+}
+
+/** Makes sure that another member holds each payload of a leaving node, and answers the members that do the same. */
+export class Handover {
+  readonly state: DrainState
+  readonly #context: Context
+  readonly #host: HandoverHost
+  readonly #rpc: RpcApi
+  /** During the drain: the payloads that no other member is known to hold. */
+  readonly #unconfirmed = new Map<string, LocalPayload>()
+  #handler: PayloadOfferHandler | undefined
+
+  constructor(context: Context, host: HandoverHost) {
+    this.#context = context
+    this.#host = host
+    this.#rpc = context.use(rpc())
+    this.state = new DrainState(context, (drain) => this.#drain(drain))
+    this.#rpc.handle(METHODS.find, (request) => this.#onFind(words(request)))
+    this.#rpc.handle(METHODS.offer, (request, { from }) => this.#onOffer(words(request), from))
+  }
+
+  /** Implements `node.acceptPayloads()`. */
+  accept(handler: PayloadOfferHandler): () => void {
+    this.#context.assertOpen()
+    if (typeof handler !== 'function') throw badOption('the handler for payloads must be a function')
+    if (this.#handler !== undefined)
+      throw badOption('this node already has a handler for payloads: remove that one first')
+    this.#handler = handler
+    return () => {
+      if (this.#handler === handler) this.#handler = undefined
+    }
+  }
+
+  async #onFind(requested: readonly string[]): Promise<string> {
+    const ids = requested.slice(0, MAX_PAYLOADS)
+    for (const id of ids) await this.#host.fetched(id)
+    return [...(await this.#held(ids)), this.#handler === undefined ? '' : ACCEPTING].join(' ')
+  }
+
+  async #onOffer([id = '', sizeText]: readonly string[], from: string): Promise<string> {
+    const size = Number(sizeText)
+    if (!isPayloadId(id) || !Number.isSafeInteger(size) || size < 0) return ''
+    if ((await this.#held([id])).length > 0) return id
+    try {
+      await this.#handler?.({ id, size, from })
+    } catch (error) {
+      if (!this.state.isDraining) warnOfCallback(this.#context, 'acceptPayloads', error)
+    }
+    return (await this.#held([id])).join(' ')
+  }
+
+  /** Returns the payloads that this node may confirm: it has verified its copy, and is not leaving. */
+  async #held(ids: readonly string[]): Promise<string[]> {
+    const isShared = (id: string): boolean => this.#host.local.get(id) !== undefined
+    const shared = ids.filter(isShared)
+    await this.#host.verify(shared)
+    return this.state.isDraining ? [] : shared.filter(isShared)
+  }
+
+  async #drain({ signal, report }: Drain): Promise<void> {
+    const { state } = this
+    const { local } = this.#host
+    const { host } = this.#context
+    this.#host.cancelCalls()
+    if (local.size === 0) return
+    for (const payload of local.all()) this.#unconfirmed.set(payload.id, payload)
+    await state.until(() => state.isReady)
+    const graceEndsAt = host.now() + (this.#host.peers().length > 0 ? GRACE_MS : 0)
+    await this.#findHolders(signal)
+    await state.until(() => !local.isUploading && (this.#unconfirmed.size === 0 || host.now() >= graceEndsAt))
+    await this.#findHolders(signal)
+    await state.until(() => !local.isUploading)
+    const reason = signal.aborted && this.#host.peers().length > 0 ? 'timeout' : 'no-peer'
+    const problem =
+      reason === 'timeout'
+        ? 'no other member confirmed a copy in time: allow more time for the leave'
+        : 'no other member holds it: fetch it on another member first, or call acceptPayloads() there'
+    for (const { id, content } of this.#unconfirmed.values()) {
+      if (local.get(id) === undefined) continue // it was closed meanwhile
+      const message = `payload ${id} is no longer available, because ${problem}`
+      report({ kind: 'payload', name: id, reason, isOnDisk: content.isOnDisk, message })
+    }
+    local.leave()
+  }
+
+  /** Asks members for copies until all are found, and offers the other payloads to the members that accept them. */
+  async #findHolders(signal: AbortSignal): Promise<void> {
+    const { host } = this.#context
+    const unconfirmed = this.#unconfirmed
+    const isDone = (): boolean => signal.aborted || unconfirmed.size === 0
+    const accepting: string[] = []
+    const search = { isFinished: false, offersStartAt: host.now() + GRACE_MS }
+    void forEachConcurrently(this.#host.peers(), CONCURRENT_FINDS, async (member) => {
+      if (isDone()) return
+      const response = await this.#ask(member, METHODS.find, [...unconfirmed.keys()], signal)
+      if (response.includes(ACCEPTING)) accepting.push(member)
+    }).then(() => (search.isFinished = true))
+    for (;;) {
+      const canOffer = (): boolean => accepting.length > 0 && host.now() >= search.offersStartAt
+      await this.state.until(() => isDone() || search.isFinished || canOffer())
+      const member = accepting.shift()
+      if (member === undefined || isDone()) return
+      await forEachConcurrently([...unconfirmed.values()], CONCURRENT_OFFERS, async ({ id, content }) => {
+        if (unconfirmed.has(id)) await this.#ask(member, METHODS.offer, [id, String(content.size)], signal)
+      })
+    }
+  }
+
+  /** Sends a request, and confirms the payloads in its response. A member that is leaving refuses it. */
+  async #ask(member: string, method: string, request: readonly string[], signal: AbortSignal): Promise<string[]> {
+    // Each request gets its own signal, because Node.js warns about more than 10 listeners on one.
+    const options = { signal: forkSignal(signal), timeoutMs: NO_TIMEOUT_MS }
+    const response = await this.#rpc.request(member, method, request.join(' '), options).then(words, (): string[] => [])
+    for (const id of response) this.#unconfirmed.delete(id)
+    return response
+  }
+}
+
+function words(bytes: Uint8Array): string[] {
+  return decodeUtf8(bytes).split(' ', MAX_PAYLOADS + 1)
+}
+
+async function forEachConcurrently<T>(items: T[], limit: number, action: (item: T) => Promise<void>): Promise<void> {
+  const queue = items.values()
+  const work = async (): Promise<void> => {
+    for (const item of queue) await action(item)
+  }
+  await Promise.all(Array.from({ length: limit }, work))
+}

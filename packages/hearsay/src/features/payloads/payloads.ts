@@ -1,0 +1,249 @@
+import { isUint8Array } from '../../base/bytes.ts'
+import { badOption, checkString, HearsayError } from '../../base/errors.ts'
+import { sha256 } from '../../base/sha256.ts'
+import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { Bulk } from './protocol/bulk.ts'
+import { createManifest, MAX_BYTES, payloadId } from './protocol/manifest.ts'
+import { BULK_PROTOCOL } from './protocol/protocol.ts'
+import { rendezvous } from '../../replication/rendezvous/index.ts'
+import { guarded, nameOf } from '../../plugin-api/context.ts'
+import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
+import { Operation } from '../../plugin-api/pending-operations.ts'
+import { hashChunks } from './chunk-hashes.ts'
+import { ContentSource, type TransferContext } from './content-source.ts'
+import { BytesContent, type Content } from './content.ts'
+import { copyInto } from './copy-into.ts'
+import { checkSize, Download } from './download.ts'
+import { Handover } from './handover.ts'
+import { type LocalPayload, LocalPayloads } from './local-payloads.ts'
+import { type FetchOptions, isPayloadId, MAX_PAYLOADS, type PayloadStats, type ShareOptions } from './payload-api.ts'
+import { PayloadFile } from './payload-file.ts'
+import type { SharedPayload } from './shared-payload.ts'
+
+const SHARE_OPTION_TYPES: OptionTypes<ShareOptions> = { signal: ['object'], onProgress: ['function'] }
+/** How much is hashed again to answer one request of a leaving member, which cannot wait for a very large file. */
+const MAX_REHASHED_BYTES = 64 * 1024 * 1024
+
+/** A fetch in progress. */
+interface Fetch {
+  readonly download: Download
+  /** Resolves when the fetch succeeds or fails. */
+  readonly settled: Promise<unknown>
+}
+
+/** Implements `node.share()` and `node.fetch()`. */
+export class Payloads {
+  readonly handover: Handover
+  readonly #context: PluginContext
+  readonly #transfer: TransferContext
+  readonly #bulk: Bulk
+  readonly #local: LocalPayloads
+  readonly #fetches = new Map<string, Fetch>()
+  readonly #operations = new Set<Operation>()
+  /** Paths that a fetch is writing to. */
+  readonly #targets = new Set<string>()
+
+  constructor(context: PluginContext) {
+    this.#context = context
+    const discovery = context.use(rendezvous())
+    const bulk = context.mount(
+      BULK_PROTOCOL,
+      (env) => new Bulk(env, discovery.layer, sha256, { maxTransfers: MAX_PAYLOADS }),
+      { listensTo: [discovery] },
+    )
+    bulk.on('bulk-found', ({ key, manifest }) => this.#fetches.get(key)?.download.onFound(manifest))
+    bulk.on('bulk-done', ({ key }) => this.#fetches.get(key)?.download.onDone())
+    this.#bulk = bulk.layer
+    this.#transfer = { host: context.host, run: (action) => context.run(action), bulk }
+    this.#local = new LocalPayloads(context, bulk.layer)
+    this.handover = new Handover(context, {
+      local: this.#local,
+      peers: () => bulk.peers.sample(bulk.peers.neighbors.length).map((peer) => nameOf(context, peer)),
+      fetched: (id) => this.#fetches.get(id)?.settled,
+      verify: (ids) => this.#verify(ids),
+      cancelCalls: () => this.#cancelCalls('the node is leaving'),
+    })
+  }
+
+  stats(): PayloadStats {
+    return { offered: this.#local.size, fetching: this.#fetches.size, ...this.#bulk.counters }
+  }
+
+  async share(source: string | Uint8Array, options: ShareOptions): Promise<SharedPayload> {
+    if (!isUint8Array(source)) checkPath(source)
+    checkOptionTypes(options, SHARE_OPTION_TYPES)
+    return this.#run(options.signal, async (operation) => {
+      const { files } = this.#context.host
+      const content =
+        typeof source === 'string' ? await PayloadFile.open(files, files.resolve(source)) : new BytesContent(source)
+      try {
+        return await this.#offer(content, operation, this.#guardProgress(options))
+      } catch (error) {
+        await content.close()
+        throw error
+      }
+    })
+  }
+
+  async fetch(id: string, path: string, options: FetchOptions): Promise<SharedPayload> {
+    checkFetch(id, path, options)
+    return this.#run(options.signal, async (operation) => {
+      const target = this.#context.host.files.resolve(path)
+      if (this.#targets.has(target)) throw new HearsayError('ERR_BUSY', `${target} is being written by another fetch`)
+      this.#targets.add(target)
+      try {
+        return await this.#fetchInto(id, target, operation, this.#guardProgress(options))
+      } catch (error) {
+        if (isDiskFault(error)) this.#context.use(diskMonitor()).report('a payload', target, error)
+        throw error
+      } finally {
+        this.#targets.delete(target)
+      }
+    })
+  }
+
+  /** Cancels all operations and closes all files. */
+  async close(): Promise<void> {
+    this.#cancelCalls('the node is closed')
+    await Promise.all([this.#local.close(), ...[...this.#fetches.values()].map(({ settled }) => settled)])
+  }
+
+  #cancelCalls(message: string): void {
+    for (const operation of this.#operations) operation.fail(new HearsayError('ERR_CLOSED', message))
+  }
+
+  /** Returns options whose `onProgress` emits a warning instead of throwing. */
+  #guardProgress(options: FetchOptions): FetchOptions {
+    const { onProgress } = options
+    if (onProgress === undefined) return options
+    return {
+      ...options,
+      onProgress: (progress) => guarded(this.#context, 'onProgress', undefined, () => onProgress(progress)),
+    }
+  }
+
+  /** Runs an operation that is canceled when the signal aborts or the node closes. */
+  async #run<T>(signal: AbortSignal | undefined, action: (operation: Operation) => Promise<T>): Promise<T> {
+    this.handover.state.assertAccepting('share or fetch a payload')
+    const operation = new Operation(this.#context.host, signal)
+    this.#operations.add(operation)
+    try {
+      operation.throwIfFailed()
+      return await action(operation)
+    } finally {
+      operation.dispose()
+      this.#operations.delete(operation)
+    }
+  }
+
+  async #offer(content: Content, operation: Operation, { signal, onProgress }: ShareOptions): Promise<SharedPayload> {
+    const { size } = content
+    if (size > MAX_BYTES)
+      throw new HearsayError('ERR_TOO_LARGE', `the payload is ${size} bytes, which exceeds the limit of ${MAX_BYTES}`)
+    const onStep = (bytes: number): void => {
+      operation.throwIfFailed()
+      onProgress?.({ size, bytes, fetched: 0 })
+    }
+    const hashes = await operation.race(hashChunks(this.#context.host, content, onStep))
+    const manifest = createManifest(size, hashes, sha256)
+    const id = payloadId(manifest, sha256)
+    await this.#dropIfDamaged(id, operation)
+    while (this.#fetches.has(id)) await operation.race(this.#fetches.get(id)?.settled)
+    operation.throwIfFailed()
+    const existing = this.#local.get(id)
+    if (existing !== undefined) {
+      const shared = this.#local.open(existing, signal)
+      await content.close()
+      return shared
+    }
+    this.#checkCapacity()
+    const source = new ContentSource(this.#transfer, content, this.#local.onError)
+    this.#context.run(() => this.#bulk.offer(manifest, hashes, source))
+    return this.#local.open(this.#local.add(id, content), signal)
+  }
+
+  async #fetchInto(id: string, path: string, operation: Operation, options: FetchOptions): Promise<SharedPayload> {
+    await this.#dropIfDamaged(id, operation)
+    while (this.#fetches.has(id)) await operation.race(this.#fetches.get(id)?.settled)
+    const existing = this.#local.get(id)
+    if (existing !== undefined) checkSize(id, existing.content.size, options)
+    const payload = this.#local.open(existing ?? (await this.#download(id, path, operation, options)), options.signal)
+    try {
+      if (existing !== undefined) await copyInto(this.#context.host, path, existing, operation, options)
+      return payload
+    } catch (error) {
+      await payload.close()
+      throw error
+    }
+  }
+
+  /** Stops sharing those of the payloads whose local copy has changed or is gone. */
+  #verify(ids: readonly string[]): Promise<void> {
+    return this.#run(undefined, async (operation) => {
+      let budget = MAX_REHASHED_BYTES
+      for (const id of ids) {
+        const content = this.#local.get(id)?.content
+        if (content === undefined) continue
+        if (!(await operation.race(content.isInPlace().catch(() => false)))) {
+          const message = `the file of payload ${id} was modified, moved or removed`
+          this.#local.onError(content, new HearsayError('ERR_FILE', message))
+        } else if (content.size <= budget) {
+          budget -= content.size
+          await this.#dropIfDamaged(id, operation)
+        }
+      }
+    })
+  }
+
+  /** Hashes the local copy of a payload again, because its file may have been damaged or overwritten since. */
+  async #dropIfDamaged(id: string, operation: Operation): Promise<void> {
+    const content = this.#local.get(id)?.content
+    if (content === undefined) return
+    try {
+      const hashes = await operation.race(hashChunks(this.#context.host, content, () => operation.throwIfFailed()))
+      if (payloadId(createManifest(content.size, hashes, sha256), sha256) !== id)
+        throw new HearsayError('ERR_CORRUPT', `the local copy of payload ${id} has changed`)
+    } catch (error) {
+      operation.throwIfFailed()
+      this.#local.onError(content, error as HearsayError)
+    }
+  }
+
+  #download(id: string, path: string, operation: Operation, options: FetchOptions): Promise<LocalPayload> {
+    this.#checkCapacity()
+    const onReadError = this.#local.onError
+    const download = new Download({ id, path, options, operation, context: this.#transfer, onReadError })
+    const running = download
+      .run()
+      .then((content) => this.#local.add(id, content))
+      .finally(() => this.#fetches.delete(id))
+    this.#fetches.set(id, { download, settled: running.catch(() => {}) })
+    return running
+  }
+
+  #checkCapacity(): void {
+    if (this.#local.size + this.#fetches.size < MAX_PAYLOADS) return
+    throw new HearsayError('ERR_BUSY', `the limit of ${MAX_PAYLOADS} open payloads is reached: close some first`)
+  }
+}
+
+function checkFetch(id: string, path: string, options: FetchOptions): void {
+  if (!isPayloadId(checkString('a payload id', id)))
+    throw badOption(`invalid payload id "${id}": expected 64 lower-case hexadecimal digits`)
+  checkPath(path)
+  checkOptionTypes(options, { ...SHARE_OPTION_TYPES, idleTimeoutMs: ['number'], maxBytes: ['number'] })
+  const { idleTimeoutMs = 1, maxBytes = 0 } = options
+  if (!(idleTimeoutMs > 0)) throw badOption(`idleTimeoutMs is ${idleTimeoutMs}, but must be greater than 0`)
+  if (!(maxBytes >= 0)) throw badOption(`maxBytes is ${maxBytes}, but must be at least 0`)
+}
+
+/** Other errors, such as a target that is a folder, are the caller's. */
+function isDiskFault(error: unknown): boolean {
+  const { code, cause } = error as { code?: string; cause?: { code?: string } }
+  return code === 'ERR_DISK_FULL' || cause?.code === 'EIO'
+}
+
+function checkPath(path: string): void {
+  if (checkString('a path', path) === '') throw badOption('the path is empty')
+}

@@ -1,0 +1,45 @@
+import type { QuarantineRecord } from './protocol/protocol.ts'
+import type { Score } from './protocol/scores.ts'
+
+/** This node's judgment of a message: valid, invalid, or impossible to judge. */
+export type ReportOutcome = 'accept' | 'reject' | 'ignore'
+
+/** A member that this node has quarantined. `endsAt` is in milliseconds since the Unix epoch. */
+export interface QuarantinedMember extends QuarantineRecord {}
+
+/** A member's score in one scope, with the messages that were judged since it was last zero. */
+export interface MemberScore extends Score {
+  readonly name: string
+}
+
+/** The result of `node.reputation.list()`. */
+export interface ReputationReport {
+  readonly quarantined: readonly QuarantinedMember[]
+  /** The scores that are above zero, highest first. The scope `*` covers all of a member's scopes. */
+  readonly scores: readonly MemberScore[]
+  /** The score at which a member is quarantined. */
+  readonly threshold: number
+  /** The most members that scores may quarantine now. */
+  readonly limit: number
+  readonly exempt: readonly string[]
+  /** The members that say that they have quarantined this node. */
+  readonly quarantinedBy: readonly string[]
+}
+
+/** `node.stats().reputation`. */
+export interface ReputationStats {
+  /** The number of members that are quarantined now, and that have quarantined this node. */
+  readonly quarantined: number
+  readonly quarantinedBy: number
+  /** Totals: quarantines that started, quarantines that the limit prevented, and messages held against members. */
+  readonly quarantines: number
+  readonly prevented: number
+  readonly rejected: number
+}
+
+/** The node events of quarantine. */
+export type ReputationEvent =
+  /** This node has quarantined a member, or has replaced its quarantine. */
+  | { readonly type: 'quarantine'; readonly quarantine: QuarantinedMember }
+  /** A member's quarantine has expired, or an operator has ended it. */
+  | { readonly type: 'release'; readonly release: { readonly name: string; readonly isExpired: boolean } }

@@ -1,0 +1,35 @@
+import type { Overrides } from '../../base/overrides.ts'
+import type { Plugin } from '../../node/plugin.ts'
+import { type ReputationOptions, reputationOptions } from './protocol/options.ts'
+import type { ReputationEvent, ReputationStats } from './api.ts'
+import { Reputation } from './reputation.ts'
+
+export type { ReputationOptions } from './protocol/options.ts'
+export type { QuarantineCause } from './protocol/protocol.ts'
+export type * from './api.ts'
+export type { Reputation } from './reputation.ts'
+
+/** What {@link reputation} adds to a node. */
+export interface ReputationApi {
+  /** This node's evidence against other members, and the members that it has quarantined. */
+  readonly reputation: Reputation
+}
+
+/**
+ * The default plugin that quarantines members that send invalid messages. With `false`, only an operator can do that.
+ *
+ * @throws {OptionError} If a setting is invalid.
+ * @example
+ * function setup(context: PluginContext): void {
+ *   context.use(reputation()).reputation.report('web-3', 'orders', 'reject')
+ * }
+ */
+export function reputation(
+  settings: boolean | Overrides<ReputationOptions> = true,
+): Plugin<ReputationApi, ReputationEvent, { readonly reputation: ReputationStats }> {
+  const options = reputationOptions(typeof settings === 'object' ? settings : {})
+  return {
+    name: 'reputation',
+    setup: (context) => ({ reputation: new Reputation(context, options, settings !== false) }),
+  }
+}

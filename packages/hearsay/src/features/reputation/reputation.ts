@@ -1,0 +1,214 @@
+import { badOption, checkString, HearsayError } from '../../base/errors.ts'
+import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import type { ReputationOptions } from './protocol/options.ts'
+import { QUARANTINE_PROTOCOL, type QuarantineRecord } from './protocol/protocol.ts'
+import { Quarantines } from './protocol/quarantines.ts'
+import { type Score, Scores } from './protocol/scores.ts'
+import type { Finding } from '../../transport/ports.ts'
+import { checkText } from '../../plugin-api/validation.ts'
+import type { QuarantinedMember, ReportOutcome, ReputationEvent, ReputationReport, ReputationStats } from './api.ts'
+
+const MAX_TEXT = 512
+const MAX_EXEMPT = 10_000
+const OUTCOMES: readonly ReportOutcome[] = ['accept', 'reject', 'ignore']
+/** How long the finding lasts after the limit has prevented a quarantine. */
+const LIMIT_FINDING_MS = 60_000
+
+/**
+ * Scores members by the messages that this node has judged, and quarantines them: this node then exchanges no
+ * application traffic with them. Available as `node.reputation`. Without strict mode, any holder of the cluster key can
+ * send messages in another member's name, and so get that member quarantined.
+ *
+ * @example
+ * node.on('quarantine', ({ name, reason }) => console.log(`${name} is quarantined: ${reason}`))
+ * node.reputation.report('web-3', 'orders', 'reject')
+ */
+export class Reputation {
+  readonly #context: PluginContext<ReputationEvent, { readonly reputation: ReputationStats }>
+  readonly #options: ReputationOptions
+  readonly #isEnabled: boolean
+  readonly #scores: Scores
+  readonly #layer: Quarantines
+  readonly #exempt = new Set<string>()
+  readonly #totals = { quarantines: 0, prevented: 0, rejected: 0 }
+  #lastPrevented: { readonly name: string; readonly at: number } | undefined
+
+  /** @internal */
+  constructor(
+    context: PluginContext<ReputationEvent, { readonly reputation: ReputationStats }>,
+    options: ReputationOptions,
+    isEnabled: boolean,
+  ) {
+    const mounted = context.mount(QUARANTINE_PROTOCOL, (env, peers) => new Quarantines(env, peers, options))
+    const { active, notices } = mounted.layer
+    const apply = (name: string): void => context.membership.exclude(name, active.has(name) || notices.has(name))
+    this.#context = context
+    this.#options = options
+    this.#isEnabled = isEnabled
+    this.#scores = new Scores(options)
+    this.#layer = mounted.layer
+    mounted.on('notified', ({ name }) => apply(name))
+    mounted.on('quarantined', ({ record }) => {
+      const { name, reason } = record
+      this.#totals.quarantines++
+      this.#scores.clear(name)
+      apply(name)
+      context.warn({ code: 'ERR_MEMBER_QUARANTINED', message: `quarantined ${name}: ${reason}`, peer: name })
+      context.emit({ type: 'quarantine', quarantine: this.#describe(record) })
+    })
+    mounted.on('released', ({ name, isExpired }) => {
+      apply(name)
+      context.emit({ type: 'release', release: { name, isExpired } })
+    })
+    context.trust?.onForgery((name) => {
+      if (!this.#isScored(name)) return
+      this.#totals.rejected++
+      this.#judge(name, this.#scores.addForgery(name, context.host.now()))
+    })
+    context.stats(() => ({ reputation: { quarantined: active.size, quarantinedBy: notices.size, ...this.#totals } }))
+    context.diagnose(() => this.#findings())
+  }
+
+  /**
+   * Records this node's own judgment of `count` messages that a member has authored. Report valid messages too, because
+   * the test is about their ratio. Use `'ignore'` after a timeout or a local failure: it never counts. Neither does a
+   * report about this node, or about a member that is unknown, exempt or quarantined.
+   *
+   * @param scope - The kind of message, such as a topic. Valid messages in one scope do not offset those in another.
+   * @throws {HearsayError} `ERR_BAD_OPTION`
+   */
+  report(name: string, scope: string, outcome: ReportOutcome, count = 1): void {
+    checkString('a member name', name)
+    if (checkString('a scope', scope).length > MAX_TEXT) throw badOption(`a scope has at most ${MAX_TEXT} characters`)
+    if (!OUTCOMES.includes(outcome)) throw badOption(`the outcome must be one of: ${OUTCOMES.join(', ')}`)
+    if (!Number.isSafeInteger(count) || count < 0) throw badOption('the count must be an integer, 0 or more')
+    const isRejected = outcome === 'reject'
+    const isRelevant = isRejected ? this.#isScored(name) : outcome === 'accept' && this.#scores.has(name)
+    if (!isRelevant || count === 0) return
+    if (isRejected) this.#totals.rejected += count
+    this.#judge(name, this.#scores.add(name, scope, isRejected, count, this.#context.host.now()))
+  }
+
+  /**
+   * Quarantines a member for `maxDurationMs`, whatever the limit, unless it is exempt. Call it only for a proof that this
+   * node has verified itself, such as two conflicting signed messages.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION`
+   */
+  convict(name: string, reason: string): void {
+    checkString('a member name', name)
+    const text = checkString('a reason', reason).slice(0, MAX_TEXT)
+    if (this.#mayQuarantine(name) && this.#layer.active.get(name)?.cause !== 'proof')
+      this.#context.run(() => this.#layer.add(name, 'proof', text, this.#options.maxDurationMs))
+  }
+
+  /** Returns whether this node has quarantined a member. */
+  isQuarantined(name: string): boolean {
+    return this.#layer.active.has(checkString('a member name', name))
+  }
+
+  /** Returns the quarantines, scores and exemptions on this node. */
+  list(): ReputationReport {
+    const { active, notices, limit } = this.#layer
+    return {
+      quarantined: [...active.values()].map((record) => this.#describe(record)),
+      scores: this.#scores.list(this.#context.host.now()),
+      threshold: this.#options.threshold,
+      limit,
+      exempt: [...this.#exempt],
+      quarantinedBy: [...notices.keys()],
+    }
+  }
+
+  /**
+   * Quarantines a member on this node, whatever its score, its exemption and the limit.
+   *
+   * @param options - `durationMs` defaults to `maxDurationMs`.
+   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER`; `ERR_BAD_OPTION`, also for this node's name; `ERR_CLOSED`.
+   */
+  quarantine(name: string, options: { durationMs?: number | undefined; reason?: string | undefined } = {}): void {
+    const { node } = this.#context
+    this.#context.assertOpen()
+    checkOptionTypes(options, { durationMs: ['number'], reason: ['string'] })
+    const { durationMs = this.#options.maxDurationMs, reason = 'requested by an operator' } = options
+    checkDelay('durationMs', durationMs)
+    checkText('reason', reason, MAX_TEXT)
+    if (name === node.name) throw badOption(`${name} cannot quarantine itself: do that on the other members`)
+    if (node.member(name) === undefined) throw new HearsayError('ERR_NO_SUCH_MEMBER', `no member is named "${name}"`)
+    this.#context.run(() => this.#layer.add(name, 'operator', reason, durationMs))
+  }
+
+  /**
+   * Ends a member's quarantine, and forgets its scores and earlier quarantines. Returns whether it was quarantined.
+   *
+   * @throws {HearsayError} `ERR_CLOSED`
+   */
+  release(name: string): boolean {
+    this.#context.assertOpen()
+    this.#scores.clear(checkString('a member name', name))
+    return this.#context.run(() => this.#layer.release(name))
+  }
+
+  /**
+   * Releases a member, and exempts it from scores and proofs until this node stops. `false` ends the exemption.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
+   */
+  exempt(name: string, isExempt = true): void {
+    this.#context.assertOpen()
+    checkText('member name', name, MAX_TEXT)
+    if (typeof isExempt !== 'boolean') throw badOption('the second argument of exempt() must be true or false')
+    if (!isExempt) return void this.#exempt.delete(name)
+    if (this.#exempt.size >= MAX_EXEMPT) throw badOption(`${MAX_EXEMPT} members are exempt: set reputation to false`)
+    this.#exempt.add(name)
+    this.release(name)
+  }
+
+  #mayQuarantine(name: string): boolean {
+    const { node } = this.#context
+    return this.#isEnabled && name !== node.name && !this.#exempt.has(name) && !node.isClosed
+  }
+
+  #isScored(name: string): boolean {
+    const isMember = this.#context.membership.peerOf(name) !== undefined
+    return isMember && this.#mayQuarantine(name) && !this.#layer.active.has(name)
+  }
+
+  #judge(name: string, reached: Score | undefined): void {
+    if (reached === undefined || this.#context.run(() => this.#layer.addForScore(name, reached))) return
+    this.#totals.prevented++
+    this.#lastPrevented = { name, at: this.#context.host.now() }
+  }
+
+  #describe(record: QuarantineRecord): QuarantinedMember {
+    const { host } = this.#context
+    return { ...record, endsAt: Math.round(host.wallClock() + record.endsAt - host.now()) }
+  }
+
+  #findings(): Finding[] {
+    const { active, notices, limit } = this.#layer
+    const findings: Finding[] = []
+    const last = this.#lastPrevented
+    const { trust } = this.#context
+    const unrevoked = new Map([...active].filter(([name]) => trust?.isRevoked(trust.publicKeyOf(name) ?? '') !== true))
+    if (unrevoked.size > 0) {
+      const advice = 'run "hearsay why NAME" for the evidence, and repair or revoke the member'
+      findings.push({ code: 'ERR_MEMBER_QUARANTINED', message: `this node has quarantined ${some(unrevoked)}`, advice })
+    }
+    if (notices.size > 0) {
+      const advice = 'run "hearsay why" with the name of this node on those members: either side may be at fault'
+      findings.push({ code: 'ERR_NODE_QUARANTINED', message: `this node is quarantined by ${some(notices)}`, advice })
+    }
+    if (last !== undefined && this.#context.host.now() - last.at < LIMIT_FINDING_MS) {
+      const message = `${last.name} is not quarantined, because scores may quarantine only ${limit} member(s) here`
+      const advice = "check this node's validators first: if many members seem faulty, the fault is probably local"
+      findings.push({ code: 'ERR_QUARANTINE_LIMIT', message, advice })
+    }
+    return findings
+  }
+}
+
+function some(members: ReadonlyMap<string, unknown>): string {
+  return [...members.keys()].slice(0, 5).join(', ') + (members.size > 5 ? ` and ${members.size - 5} more` : '')
+}

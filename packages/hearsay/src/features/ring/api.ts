@@ -1,0 +1,241 @@
+import type { EventEmitter } from 'events'
+import type { Member } from '../../node/api.ts'
+import type { Codec, CodecName } from '../../plugin-api/codec.ts'
+import type { RequestContext, RequestOptions } from '../rpc/index.ts'
+
+/** The method that the ring plugin adds to a node. */
+export interface RingApi {
+  /**
+   * Joins a ring, which divides keys among the members that have joined it.
+   *
+   * @param name - 1 to 128 bytes of UTF-8.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option, or if this node already has the ring open;
+   *   `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [ring()] })
+   * const counts = new Map<string, number>()
+   * const visits = node.ring('visits', {
+   *   state: counts,
+   *   handle: (key) => counts.set(key, (counts.get(key) ?? 0) + 1).get(key),
+   * })
+   * console.log(await visits.request('/pricing'))
+   */
+  ring<Request = unknown, Response = unknown, State = unknown>(
+    name: string,
+    options?: RingOptions<Request, Response, State>,
+  ): Ring<Request, Response>
+}
+
+/** Options for `node.ring()`. */
+export interface RingOptions<Request = unknown, Response = unknown, State = unknown> {
+  /** Handles the requests for the keys that this node owns. Handlers run concurrently, even for one key. */
+  readonly handle?:
+    | ((key: string, request: Request, context: RequestContext) => Response | Promise<Response>)
+    | undefined
+  /** The state that moves with its keys: a `Map`, or your own hooks. Default: none. */
+  readonly state?: RingState<State> | undefined
+  /**
+   * Combines two states of one key. That is needed after a partition or a long pause, when another member has taken
+   * the key over without its state. It may be called again with a state that it has already merged. Default: keep the local state
+   * if this node is serving the key, and otherwise the received one, and emit the warning `ERR_HANDOFF_CONFLICT`.
+   */
+  readonly merge?: ((local: State, received: State, key: string) => State) | undefined
+  /** This node's share of the keys relative to other members, from 0 to 1,000,000. With 0 it only sends requests. Default: 1. */
+  readonly weight?: number | undefined
+  /** This node owns keys only while `node.tags` has all of these tags. Otherwise it only sends requests. Default: none. */
+  readonly tags?: Readonly<Record<string, string>> | undefined
+  /**
+   * Makes ownership exclusive: this node serves keys only under a lease from a majority of the voters, so no two members
+   * serve a key at the same time, in any partition. Set it on every member of the ring. It requires the node's `partition`
+   * option. Default: `false`.
+   */
+  readonly requireQuorum?: boolean | undefined
+  /** Moves busy keys from members with more requests than average to members with fewer. Default: `false`. */
+  readonly balance?: boolean | BalanceOptions | undefined
+  /**
+   * How long a handoff may make no progress before the warning `ERR_HANDOFF_TIMEOUT`, in milliseconds. The new owner keeps
+   * waiting for a live member. It also limits each hook, and the work on a key that has to move. Default: 10000.
+   */
+  readonly handoffTimeoutMs?: number | undefined
+  /** The maximum number of requests that wait on this node for a handoff. More fail with `ERR_BUSY`. Default: 10000. */
+  readonly maxWaiting?: number | undefined
+  /** Encodes requests, responses and state. Default: `'structured'`. */
+  readonly codec?: CodecName | Codec<Request | Response | State> | undefined
+}
+
+/**
+ * The handoff hooks of a ring. A `Map` implements them.
+ *
+ * When a key moves, the old owner waits for the key's running requests and calls `get`. The new owner calls `set`, the old
+ * owner calls `delete`, and only then does the new owner serve the key. If a hook fails, these steps are repeated.
+ */
+export interface RingState<State> {
+  /** Returns the keys that have state on this node. It is called after each change that may move keys away. */
+  keys(): Iterable<string>
+  /**
+   * Returns the state of a key, at most 15 MiB when encoded, or `undefined` if there is nothing to send. The new owner
+   * calls it too, before `set`, to detect a conflict.
+   */
+  get(key: string): State | undefined | Promise<State | undefined>
+  /**
+   * Installs the state of a key. It may return a promise, and the key is not served until that settles. `signal` is
+   * aborted after `handoffTimeoutMs`: the hook should then give up, so that the state can be sent again.
+   */
+  set(key: string, state: State, context: { readonly signal: AbortSignal }): unknown
+  /** Removes the state of a key that has moved. It may return a promise. */
+  delete(key: string): unknown
+}
+
+/** The `balance` option of a ring. Load is measured in requests per second. */
+export interface BalanceOptions {
+  /** How often members report their load and move keys, in milliseconds. Default: 5000. */
+  readonly intervalMs?: number | undefined
+  /** A member moves keys away when its load exceeds the mean by this fraction. Default: 0.25. */
+  readonly tolerance?: number | undefined
+  /** A member with fewer requests per second moves no keys away. Default: 10. */
+  readonly minLoad?: number | undefined
+}
+
+/** A ring that this node has joined. */
+export interface Ring<Request = unknown, Response = unknown> extends EventEmitter<RingEvents>, AsyncDisposable {
+  readonly name: string
+  /**
+   * Resolves when this node has heard from every live member, and the keys that it owns have been handed to it. With
+   * `requireQuorum`, it also waits for a majority, and an owner waits for every member that may still hold a lease.
+   *
+   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
+   */
+  ready(options?: RequestOptions): Promise<void>
+  /**
+   * Returns the member that owns a key, as far as this node knows. Await {@link ready} before the first call.
+   *
+   * @throws {HearsayError} `ERR_EMPTY_RING` if no member owns keys.
+   */
+  owner(key: string): Member
+  /**
+   * Returns up to `count` members for the replicas of a key, starting with its owner. No two are in the same zone until
+   * every zone has one.
+   *
+   * @throws {HearsayError} `ERR_EMPTY_RING` if no member owns keys.
+   */
+  owners(key: string, count: number): Member[]
+  /** Returns whether this node may serve a key now: it is the owner, and the previous owner has handed the key over. */
+  owns(key: string): boolean
+  /** Returns the members that own keys, sorted by name. */
+  members(): RingMember[]
+  /**
+   * Runs the `handle` function on the owner of a key, and resolves with its result.
+   *
+   * While the key moves or its owner is unreachable, the request waits and is retried until its timeout. The handler runs
+   * at most once, unless the request is `idempotent`.
+   *
+   * @param key - At most 1,024 bytes of UTF-8.
+   * @param request - At most 15 MiB, encoded. So is the response.
+   * @throws {RemoteError} If the handler throws, or its result cannot be encoded. The code is `ERR_NO_QUORUM` if the owner
+   *   lost its lease while the handler ran.
+   * @throws {HearsayError} `ERR_EMPTY_RING`, `ERR_NO_HANDLER`, `ERR_BUSY`, `ERR_TOO_MANY_HOPS`, `ERR_NOT_PLAIN`,
+   *   `ERR_TOO_LARGE` or `ERR_BAD_OPTION`, if the handler did not run. `ERR_MEMBER_LOST`, `ERR_TIMEOUT`, `ERR_ABORTED` or
+   *   `ERR_CLOSED`, if it may have run.
+   */
+  request(key: string, request?: Request, options?: RingRequestOptions): Promise<Response>
+  /**
+   * Keeps a key on this node while you work on it outside of `handle`. If this node is the owner, it waits for the key's
+   * handoff, and resolves with a hold that you must release when you have finished. It resolves with `undefined` if
+   * another member owns the key. It is not a lock: any number of callers can hold one key.
+   *
+   * @param key - At most 1,024 bytes of UTF-8.
+   * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_EMPTY_RING`; `ERR_BUSY`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
+   */
+  acquire(key: string, options?: RequestOptions): Promise<KeyHold | undefined>
+  /**
+   * Moves a key to a member, where it stays until it is moved again or the member leaves the ring. The other keys in its
+   * shard, 1 in 131,072, move with it. Resolves when the ring's members know of the move; the handoff follows.
+   *
+   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER` if the member owns no keys in this ring; `ERR_BUSY` if 1,024 shards have
+   *   been moved to it; `ERR_UNAVAILABLE`; `ERR_MEMBER_LOST`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
+   */
+  move(key: string, member: string | { readonly name: string }, options?: RequestOptions): Promise<void>
+  /**
+   * Changes this node's weight. With 0, it hands all of its keys over and stays in the ring to send requests.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_CLOSED`.
+   */
+  setWeight(weight: number): void
+  /**
+   * Hands this node's keys over for good. The node stays in the ring to send requests, so that it can finish its other
+   * work. `node.leave()` drains all rings.
+   *
+   * @returns The keys that no member took within `timeoutMs` (default: `handoffTimeoutMs`, and at least 10000). Their state stays in `state`.
+   * @throws {HearsayError} `ERR_TIMEOUT` if `state.keys()` kept throwing, so that no key could be handed over.
+   */
+  drain(options?: RequestOptions): Promise<{ readonly unconfirmed: readonly string[] }>
+  /** Calls {@link drain}, and then leaves the ring. `node.ring()` can join it again. */
+  close(options?: RequestOptions): Promise<{ readonly unconfirmed: readonly string[] }>
+}
+
+/** The result of `ring.acquire()`. */
+export interface KeyHold {
+  /** Lets the key move again. Further calls have no effect. */
+  readonly release: () => void
+  /**
+   * Aborted if the key has to move, and the hold is not released within `handoffTimeoutMs`, or half of that in a ring with
+   * `state`; if the ring closes; or if the node loses the lease of `requireQuorum`. Another member then serves the key, so the work must stop, and must not report success.
+   */
+  readonly signal: AbortSignal
+}
+
+/** Options for `ring.request()`. `timeoutMs` covers all attempts. */
+export interface RingRequestOptions extends RequestOptions {
+  /** Whether it is safe to run the handler twice. If so, the request is retried when its owner fails. Default: `false`. */
+  readonly idempotent?: boolean
+  /** How many members may redirect the request before it fails with `ERR_TOO_MANY_HOPS`. Default: 16. */
+  readonly maxHops?: number
+}
+
+/** A member that owns keys in a ring. */
+export interface RingMember {
+  readonly member: Member
+  readonly weight: number
+  /** The number of shards that were moved to this member by `move()` or by load balancing. */
+  readonly movedShards: number
+}
+
+/** The events of a ring. */
+export interface RingEvents {
+  /** Keys have a new owner, because a member joined, left or failed, or changed its weight, or a key was moved. */
+  change: [change: RingChange]
+  /** This node has received all the keys that it gained, and serves them. */
+  ready: []
+}
+
+/** The argument of a ring's `change` event. */
+export interface RingChange {
+  /** The members that own keys now. */
+  readonly members: readonly RingMember[]
+  /** Returns the name of the member that owned a key before the change, or `undefined` if the ring was empty. */
+  previousOwner(key: string): string | undefined
+}
+
+/** One ring in `node.stats().rings`: counters since the ring was opened, and current values. */
+export interface RingStats {
+  readonly name: string
+  /** The number of members that own keys, which may include this node. */
+  readonly owners: number
+  /** This node's current weight. It is 0 if the node owns no keys. */
+  readonly weight: number
+  /** The requests that this node made, and how many of them were rejected. */
+  readonly requests: number
+  readonly failed: number
+  /** The requests that this node served, including calls of `acquire()`. */
+  readonly served: number
+  /** The requests that are waiting on this node for a handoff. */
+  readonly waiting: number
+  /** The keys whose state this node has sent and received, and those that it still has to hand over. */
+  readonly keysSent: number
+  readonly keysReceived: number
+  readonly keysToSend: number
+  /** The times that a handoff to this node made no progress for `handoffTimeoutMs`. */
+  readonly handoffTimeouts: number
+  /** The keys for which this node received a second, different state. */
+  readonly conflicts: number
+}

@@ -1,0 +1,137 @@
+import { HearsayError } from '../../base/errors.ts'
+import { decodeUtf8 } from '../../base/utf8.ts'
+import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import { shardOf } from './protocol/placement.ts'
+import type { RingRequestOptions } from './api.ts'
+import type { RingContext } from './context.ts'
+import { checkCount } from './options.ts'
+import type { Waiters } from '../../plugin-api/waiters.ts'
+import { checkKey, decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
+
+/** The default timeout of every wait, as for `node.request()`. */
+export const DEFAULT_TIMEOUT_MS = 30_000
+/** Why a ring with `requireQuorum` waits. */
+export const NO_MAJORITY = 'this node does not reach a majority of the voters'
+const MIN_BACKOFF_MS = 10
+const MAX_BACKOFF_MS = 500
+/** The rpc errors after which the handler has certainly not run. */
+const NOT_RUN: ReadonlySet<string> = new Set(['ERR_UNAVAILABLE', 'ERR_NO_SUCH_MEMBER', 'ERR_UNSUPPORTED'])
+
+/**
+ * The calling side of a ring. A member that does not own a key redirects the caller instead of forwarding the request, so
+ * members that disagree never wait for each other.
+ */
+export class RingClient {
+  readonly #ring: RingContext
+  readonly #waiters: Waiters
+  readonly #isCutOff: () => boolean
+
+  /**
+   * @param waiters - Notified when the ownership changes.
+   * @param isCutOff - Whether requests must wait, because one that is written to a silent connection cannot be retried.
+   */
+  constructor(ring: RingContext, waiters: Waiters, isCutOff: () => boolean) {
+    this.#isCutOff = isCutOff
+    this.#ring = ring
+    this.#waiters = waiters
+  }
+
+  async request(key: string, request: unknown, options: RingRequestOptions): Promise<unknown> {
+    const { settings, counters } = this.#ring
+    checkKey(key)
+    checkOptionTypes(options, {
+      signal: ['object'],
+      timeoutMs: ['number'],
+      idempotent: ['boolean'],
+      maxHops: ['number'],
+    })
+    checkDelay('timeoutMs', options.timeoutMs)
+    checkCount('maxHops', options.maxHops ?? 0, 0)
+    const writer = writerFor(settings.name)
+    writer.text(key)
+    writer.bytes(encode(settings.codec, request, 'request'))
+    counters.requests++
+    try {
+      return decode(settings.codec, await this.#route(key, writer.toBytes(), options))
+    } catch (error) {
+      counters.failed++
+      throw error
+    }
+  }
+
+  async #route(key: string, payload: Uint8Array, options: RingRequestOptions): Promise<Uint8Array> {
+    const { host, ownership, settings, call } = this.#ring
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, idempotent = false, maxHops = 16, signal } = options
+    const deadline = host.now() + timeoutMs
+    const fail = (code: HearsayError['code'], problem: string, cause?: unknown): HearsayError =>
+      new HearsayError(code, `the request for key "${key}" in ring "${settings.name}" ${problem}`, { cause })
+    let lost: string | undefined
+    /** These errors promise that the handler has not run, which an earlier attempt can make untrue. */
+    const refusal = (error: HearsayError): HearsayError =>
+      lost === undefined
+        ? error
+        : fail('ERR_MEMBER_LOST', `may have run on ${lost}, and cannot be retried: ${error.message}`, error)
+    const method = this.#ring.isNodeBusy() ? METHODS.nested : METHODS.request
+    let hops = 0
+    let obstacle = 'the members of the ring are not known yet'
+    for (let backoffMs = MIN_BACKOFF_MS; host.now() < deadline; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
+      const { placement } = ownership
+      let member = placement.owner(shardOf(key))?.name
+      if (member === undefined && ownership.isReady) throw refusal(emptyRing(this.#ring))
+      for (const tried: string[] = []; member !== undefined && member !== '' && !tried.includes(member); ) {
+        if (this.#isCutOff()) {
+          obstacle = NO_MAJORITY
+          break
+        }
+        tried.push(member)
+        let reply: Uint8Array
+        try {
+          const remainingMs = Math.min(timeoutMs, Math.max(1, deadline - host.now()))
+          reply = await call(member, method, payload, { timeoutMs: remainingMs, ...(signal && { signal }) })
+        } catch (error) {
+          if (!(error instanceof HearsayError)) throw error
+          if (error.code === 'ERR_TIMEOUT')
+            throw fail(error.code, `${this.#describeSilence(member, timeoutMs)}; it may or may not have run`, error)
+          if (error.code === 'ERR_MEMBER_LOST' && !idempotent)
+            throw fail(error.code, `lost contact with ${member}; it may or may not have run`, error)
+          if (error.code !== 'ERR_MEMBER_LOST' && !NOT_RUN.has(error.code)) throw error
+          if (error.code === 'ERR_MEMBER_LOST') lost = member
+          obstacle = `${member} is unavailable`
+          break
+        }
+        if (reply[0] === REPLIES.served) return reply.subarray(1)
+        if (reply[0] === REPLIES.busy)
+          throw refusal(fail('ERR_BUSY', `was refused: too many requests wait on ${member} for a handoff`))
+        if (reply[0] === REPLIES.noHandler)
+          throw refusal(
+            fail('ERR_NO_HANDLER', `has no handler on ${member}: give that member "handle", or "weight: 0"`),
+          )
+        obstacle = `${tried.join(', ')} disagree with this node about the owner`
+        if (reply[0] === REPLIES.lent) tried.length = 0
+        else if (++hops > maxHops) throw refusal(fail('ERR_TOO_MANY_HOPS', `was redirected ${hops} times: ${obstacle}`))
+        member = decodeUtf8(reply, 1)
+      }
+      const limits = { signal, timeoutMs: Math.min(backoffMs, deadline - host.now()) }
+      const wasCutOff = this.#isCutOff()
+      await this.#waiters.wait(() => ownership.placement !== placement || this.#isCutOff() !== wasCutOff, limits)
+    }
+    throw fail('ERR_TIMEOUT', `was not served within ${timeoutMs} ms: ${obstacle}`)
+  }
+
+  #describeSilence(member: string, timeoutMs: number): string {
+    const { ownership } = this.#ring
+    const isStarting = member === ownership.self.name && !ownership.isReady
+    return `got no response from ${member} within ${timeoutMs} ms${isStarting ? ', and the ring is not ready' : ''}`
+  }
+}
+
+/** Returns the error for a ring without owners. */
+export function emptyRing({ settings: { name }, hasQuorum, describeIncompatible }: RingContext): HearsayError {
+  const advice = hasQuorum()
+    ? 'open it on a member with a weight above 0 and matching tags, and await ring.ready()'
+    : 'this node has no quorum; await ring.ready(), and see node.findings() if that times out'
+  return new HearsayError(
+    'ERR_EMPTY_RING',
+    `no member owns keys in ring "${name}": ${describeIncompatible() ?? advice}`,
+  )
+}

@@ -1,0 +1,28 @@
+import type { Host } from '../../host/host.ts'
+import type { RpcApi } from '../rpc/index.ts'
+import type { RingStats } from './api.ts'
+import type { HookRunner } from './handoff.ts'
+import type { RingSettings } from './options.ts'
+import type { Ownership } from './protocol/ownership.ts'
+
+type Counter = Exclude<keyof RingStats, 'name' | 'owners' | 'weight' | 'waiting' | 'keysToSend'>
+
+/** The state shared by the parts of one open ring. */
+export interface RingContext {
+  readonly settings: RingSettings
+  readonly host: Host
+  readonly ownership: Ownership
+  readonly counters: Record<Counter, number>
+  readonly hooks: HookRunner
+  readonly call: RpcApi['request']
+  /** Returns whether work is running in any ring of this node. */
+  readonly isNodeBusy: () => boolean
+  /** Returns false if the ring requires a quorum, and the node has none. */
+  readonly hasQuorum: () => boolean
+  /** Describes the live members that speak another version of the protocol, and may serve any key, if there are any. */
+  readonly describeIncompatible: () => string | undefined
+  /** Wraps every call that changes the ownership. */
+  readonly run: <T>(action: () => T) => T
+  /** Emits a warning about this ring. */
+  readonly warn: (code: string, message: string) => void
+}

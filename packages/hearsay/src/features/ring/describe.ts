@@ -1,0 +1,71 @@
+import { HearsayError } from '../../base/errors.ts'
+import type { Member } from '../../node/api.ts'
+import type { BaseNode } from '../../node/base-node.ts'
+import { decodeStructured } from '../../plugin-api/structured-codec.ts'
+import type { RpcApi } from '../rpc/index.ts'
+import type { RingStats } from './api.ts'
+import { candidate, Placement } from './protocol/placement.ts'
+
+/** The rpc method that returns a member's {@link RingReport}s, in the `structured` codec. */
+export const DESCRIBE_METHOD = 'hearsay.ring.describe'
+
+const TIMEOUT_MS = 2000
+const MAX_RINGS = 10_000
+
+/** One member's part in one ring. */
+interface RingReport extends Pick<RingStats, 'name' | 'weight' | 'served' | 'waiting' | 'keysToSend'> {
+  /** The generation of each shard that was moved to the member. */
+  readonly claims: ReadonlyMap<number, number>
+}
+
+/** A member that has opened a ring. */
+export interface RingParticipant extends RingReport {
+  readonly member: Member
+}
+
+/** A ring as its members report it, with the placement that follows from their reports. */
+export interface RingDescription {
+  readonly name: string
+  readonly participants: readonly RingParticipant[]
+  readonly placement: Placement
+}
+
+/** Asks all live hearsay members for their rings. `silent` names those that gave no valid answer. All lists are sorted. */
+export async function describeRings(node: BaseNode & RpcApi): Promise<{ rings: RingDescription[]; silent: string[] }> {
+  const members = node
+    .members()
+    .filter(({ instance, status }) => instance !== undefined && status !== 'failed' && status !== 'left')
+    .sort(byName)
+  const answers = await Promise.all(members.map((member) => ask(node, member)))
+  const byRing = new Map<string, RingParticipant[]>()
+  for (const participant of answers.flatMap((answer) => answer ?? []))
+    byRing.set(participant.name, [...(byRing.get(participant.name) ?? []), participant])
+  const rings = [...byRing].map(([name, participants]) => {
+    const candidates = participants.map(({ member, weight, claims }) =>
+      candidate(member.name, weight, member.zone, claims),
+    )
+    return { name, participants, placement: new Placement(candidates) }
+  })
+  return { rings: rings.sort(byName), silent: members.filter((_, i) => !answers[i]).map(({ name }) => name) }
+}
+
+async function ask(node: RpcApi, member: Member): Promise<RingParticipant[] | undefined> {
+  try {
+    const reports = decodeStructured(await node.request(member, DESCRIBE_METHOD, '', { timeoutMs: TIMEOUT_MS }))
+    if (!Array.isArray(reports) || reports.length > MAX_RINGS || !reports.every(isReport)) return undefined
+    return reports.map((report) => ({ ...report, member }))
+  } catch (error) {
+    const lacksPlugin = error instanceof HearsayError && ['ERR_NO_HANDLER', 'ERR_UNSUPPORTED'].includes(error.code)
+    return lacksPlugin ? [] : undefined
+  }
+}
+
+function isReport(value: unknown): value is RingReport {
+  const { name, claims, weight, served, waiting, keysToSend } = Object(value) as RingReport
+  const areCounts = [weight, served, waiting, keysToSend].every((count) => Number.isFinite(count) && count >= 0)
+  return typeof name === 'string' && claims instanceof Map && areCounts
+}
+
+function byName(a: { readonly name: string }, b: { readonly name: string }): number {
+  return a.name < b.name ? -1 : 1
+}

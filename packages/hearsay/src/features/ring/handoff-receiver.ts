@@ -1,0 +1,85 @@
+import { sameBytes } from '../../base/bytes.ts'
+import { errorMessage } from '../../base/errors.ts'
+import { shardOf } from './protocol/placement.ts'
+import type { ByteReader } from '../../base/encoding/byte-reader.ts'
+import type { RingContext } from './context.ts'
+import type { HandoffSender } from './handoff-sender.ts'
+import { BATCH_WAIT_MS, isThenable, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
+import type { Holds } from './holds.ts'
+import { decode, encode } from './wire.ts'
+
+/** Installs the states that previous owners send, and acknowledges only those that are installed. */
+export class HandoffReceiver {
+  readonly #ring: RingContext
+  readonly #holds: Holds
+  readonly #sender: HandoffSender
+  /** The last installation of each key, so that the hooks of one key never overlap. */
+  readonly #installing = new Map<string, Promise<number>>()
+
+  constructor(ring: RingContext, holds: Holds, sender: HandoffSender) {
+    this.#ring = ring
+    this.#holds = holds
+    this.#sender = sender
+  }
+
+  /** Returns one of `OUTCOMES` per key. */
+  async receive(reader: ByteReader, from: string): Promise<Uint8Array> {
+    const length = reader.integer('the number of keys', 1, MAX_BATCH_KEYS)
+    const states = Array.from({ length }, () => ({ key: reader.text('a key'), bytes: reader.bytes('a state') }))
+    const outcomes = new Uint8Array(length).fill(OUTCOMES.pending)
+    const installs = states.map(async (state, i) => {
+      const install = this.#install(state, from, this.#installing.get(state.key))
+      this.#installing.set(state.key, install)
+      outcomes[i] = await install
+      if (this.#installing.get(state.key) === install) this.#installing.delete(state.key)
+    })
+    await (length === 1 ? installs[0] : settledWithin(this.#ring.host, BATCH_WAIT_MS, installs))
+    return outcomes.slice()
+  }
+
+  async #install(state: KeyState, from: string, previous: Promise<unknown> | undefined): Promise<number> {
+    const { hooks, ownership, counters, warn } = this.#ring
+    const { key } = state
+    if (previous !== undefined) await previous
+    if (!ownership.isOwner(shardOf(key)) || this.#sender.isSending(key)) return OUTCOMES.refused
+    if (hooks.isWriting(key)) return OUTCOMES.failed // a hook that has timed out could overwrite this state
+    const hold = this.#holds.add(key, false) // eviction would leave the state behind
+    const timeout = new AbortController()
+    try {
+      await hooks.write(key, () => this.#write(state, from, timeout), hold.release)
+      counters.keysReceived++
+      return OUTCOMES.installed
+    } catch (error) {
+      timeout.abort(error)
+      warn('ERR_HANDOFF_FAILED', `cannot install the state of key "${key}" from ${from}: ${errorMessage(error)}`)
+      return OUTCOMES.failed
+    }
+  }
+
+  /** With synchronous hooks, no request can run between `get` and `set`. */
+  #write({ key, bytes }: KeyState, from: string, timeout: AbortController): unknown {
+    const { settings, ownership, counters, warn } = this.#ring
+    const { state, merge, codec } = settings
+    if (state === undefined) throw new Error('this member opened the ring without the option "state"')
+    const received = decode(codec, bytes)
+    const set = (value: unknown): unknown =>
+      state.set(key, value, {
+        get signal() {
+          return timeout.signal // created on first use
+        },
+      })
+    const write = (local: unknown): unknown => {
+      if (local === undefined) return set(received)
+      if (sameBytes(encode(codec, local, 'state'), bytes)) return undefined
+      counters.conflicts++
+      if (merge !== undefined) return set(merge(local, received, key))
+      const keepsLocal = ownership.serves(shardOf(key))
+      const discarded = keepsLocal ? `the one from ${from}` : 'the local one'
+      const advice = 'set the option "merge" to keep both'
+      warn('ERR_HANDOFF_CONFLICT', `key "${key}" has two states, and ${discarded} was discarded: ${advice}`)
+      return keepsLocal ? undefined : set(received)
+    }
+    const local = state.get(key)
+    return isThenable(local) ? local.then(write) : write(local)
+  }
+}

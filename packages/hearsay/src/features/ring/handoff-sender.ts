@@ -1,0 +1,261 @@
+import { errorMessage, HearsayError } from '../../base/errors.ts'
+import { shardOf } from './protocol/placement.ts'
+import type { RingState } from './api.ts'
+import type { RingContext } from './context.ts'
+import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
+import type { Hold, Holds } from './holds.ts'
+import { Loans } from './loans.ts'
+import { checkWellFormed, encode, METHODS, writerFor } from './wire.ts'
+
+const MAX_BATCH_BYTES = 1024 * 1024
+/** The number of keys that a scan examines in one turn of the event loop. */
+const KEYS_PER_STEP = 10_000
+/** The backoff after a member has refused a batch or could not be reached, and the delay after a hook has failed. */
+const MIN_BACKOFF_MS = 10
+const MAX_BACKOFF_MS = 500
+
+/** The states that travel in one call. */
+interface Batch {
+  readonly states: KeyState[]
+  bytes: number
+  isSent: boolean
+  readonly outcomes: Promise<Uint8Array>
+}
+
+/**
+ * Hands the keys that this node no longer owns to their owners. Each owner has its own queue and gets one batch at a time.
+ * A key that is large, or whose hooks are slow, leaves its batch and travels alone, so that it delays no other key.
+ */
+export class HandoffSender {
+  readonly loans: Loans
+  readonly #ring: RingContext
+  readonly #holds: Holds
+  readonly #onProgress: () => void
+  /** The shard of each key that has work or state here, but another owner. */
+  readonly #outgoing = new Map<string, number>()
+  /** The number of outgoing keys in each shard. */
+  readonly #keysByShard = new Map<number, number>()
+  /** The recipient of each key between `get` and `delete`. It is neither served nor installed, even if owned again. */
+  readonly #sending = new Map<string, string>()
+  readonly #queues = new Map<string, Set<string>>()
+  readonly #cancelEvictions = new Map<string, () => void>()
+  #isClosed = false
+
+  constructor(ring: RingContext, holds: Holds, onProgress: () => void) {
+    this.loans = new Loans(ring.host)
+    this.#ring = ring
+    this.#holds = holds
+    this.#onProgress = onProgress
+  }
+
+  /** The keys that remain to be handed over, with their shards. */
+  get outgoing(): ReadonlyMap<string, number> {
+    return this.#outgoing
+  }
+
+  /** The shards of the outgoing keys. */
+  get shards(): number[] {
+    return [...this.#keysByShard.keys()]
+  }
+
+  /** Whether an outgoing key is still being worked on or sent. */
+  get isBusy(): boolean {
+    return (
+      this.#sending.size > 0 ||
+      [...this.#holds.keys()].some((key) => this.#outgoing.has(key) && this.#holds.evictable(key).length > 0)
+    )
+  }
+
+  /** Whether a key that this node owns again is still being sent. */
+  get isSendingOwnKey(): boolean {
+    for (const key of this.#sending.keys()) if (this.#ring.ownership.isOwner(shardOf(key))) return true
+    return false
+  }
+
+  isSending(key: string): boolean {
+    return this.#sending.has(key)
+  }
+
+  /** Adds a hold to an outgoing key, if that is lent now. The new owner still waits for the holds that it has. */
+  lend(key: string): Hold | undefined {
+    const isLent = this.loans.isOpen(key) && this.#ring.ownership.isInTerm && !this.#ring.hooks.isWriting(key)
+    return isLent && this.#holds.has(key) ? this.#holds.add(key) : undefined
+  }
+
+  /** Finds the keys to hand over after the placement has changed, in short steps. It throws if the `keys` hook does. */
+  *scan(): Generator<void, void> {
+    const { ownership, settings } = this.#ring
+    let count = 0
+    for (const queue of this.#queues.values()) queue.clear()
+    for (const key of [...(settings.state?.keys() ?? []), ...this.#holds.keys()]) {
+      if (++count % KEYS_PER_STEP === 0) yield
+      const untyped: unknown = key // a Map from JavaScript may have other keys, which fail later with a warning
+      const shard = shardOf(String(untyped))
+      if (ownership.isOwner(shard) || this.#outgoing.has(key)) continue
+      this.#outgoing.set(key, shard)
+      this.#countKeys(shard, 1)
+    }
+    for (const key of this.#outgoing.keys()) {
+      if (++count % KEYS_PER_STEP === 0) yield
+      this.enqueue(key)
+    }
+  }
+
+  /** Takes the next step for a key, if it is outgoing. */
+  enqueue(key: string): void {
+    const { ownership, settings } = this.#ring
+    const shard = this.#outgoing.get(key)
+    if (shard === undefined || this.#sending.has(key) || this.#isClosed) return
+    if (ownership.isOwner(shard)) return this.#finish(key)
+    if (this.#holds.has(key)) return this.#scheduleEviction(key)
+    if (settings.state === undefined) return this.#finish(key)
+    const owner = ownership.placement.owner(shard)?.name
+    if (owner === undefined) return this.#onProgress()
+    const queue = this.#queues.get(owner)
+    if (queue === undefined) void this.#drain(owner, new Set([key]), settings.state)
+    else queue.add(key)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.loans.endAll()
+    for (const queue of this.#queues.values()) queue.clear()
+    for (const cancel of this.#cancelEvictions.values()) cancel()
+  }
+
+  #countKeys(shard: number, change: number): void {
+    const count = (this.#keysByShard.get(shard) ?? 0) + change
+    if (count > 0) this.#keysByShard.set(shard, count)
+    else this.#keysByShard.delete(shard)
+  }
+
+  #finish(key: string): void {
+    const shard = this.#outgoing.get(key)
+    if (shard !== undefined) this.#countKeys(shard, -1)
+    this.#outgoing.delete(key)
+    this.loans.end(key)
+    this.#cancelEvictions.get(key)?.()
+    this.#cancelEvictions.delete(key)
+    this.#onProgress()
+  }
+
+  /** Failing one slow request is better than stalling all others. A hold that is added by a loan gets its own turn. */
+  #scheduleEviction(key: string, mayLend = true): void {
+    const { host, settings, warn } = this.#ring
+    if (this.#cancelEvictions.has(key)) return
+    const delayMs = settings.handoffTimeoutMs / (settings.state === undefined ? 1 : 2) // state needs time to travel
+    const holds = this.#holds.evictable(key)
+    const evict = (): void => {
+      const message = `key "${key}" had to move, but was still in use after ${delayMs} ms: finish sooner, or raise handoffTimeoutMs`
+      for (const hold of this.#holds.evictable(key).filter((other) => holds.includes(other))) {
+        warn('ERR_HANDOFF_TIMEOUT', message)
+        hold.onEvict?.(new HearsayError('ERR_TIMEOUT', message))
+        hold.release()
+      }
+      this.#cancelEvictions.delete(key)
+      if (this.#holds.has(key) && this.#outgoing.has(key)) this.#scheduleEviction(key, false)
+    }
+    if (mayLend) this.loans.start(key, delayMs)
+    this.#cancelEvictions.set(key, host.schedule(delayMs, evict))
+  }
+
+  async #drain(owner: string, queue: Set<string>, state: RingState<unknown>): Promise<void> {
+    const { host } = this.#ring
+    this.#queues.set(owner, queue)
+    let backoffMs = 0
+    do {
+      await new Promise<void>((resolve) => host.schedule(backoffMs, resolve))
+      const isAccepted = await this.#sendBatch(owner, queue, state)
+      backoffMs = isAccepted ? 0 : Math.min(Math.max(2 * backoffMs, MIN_BACKOFF_MS), MAX_BACKOFF_MS)
+    } while (queue.size > 0 || backoffMs > 0)
+    this.#queues.delete(owner)
+  }
+
+  /** Returns false if the owner refused a key, or too many keys are on their way to it. */
+  async #sendBatch(owner: string, queue: Set<string>, state: RingState<unknown>): Promise<boolean> {
+    const { host, ownership } = this.#ring
+    const room = MAX_BATCH_KEYS - [...this.#sending.values()].filter((recipient) => recipient === owner).length
+    if (room === 0 && queue.size > 0) return false
+    let resolveOutcomes: (outcomes: Promise<Uint8Array>) => void = () => {}
+    const outcomes = new Promise<Uint8Array>((resolve) => (resolveOutcomes = resolve))
+    const batch: Batch = { states: [], bytes: 0, isSent: false, outcomes }
+    const reads: Promise<unknown>[] = []
+    for (const key of queue) {
+      if (reads.length === room) break
+      queue.delete(key)
+      const shard = this.#outgoing.get(key)
+      if (shard === undefined || this.#sending.has(key)) continue
+      if (this.#holds.has(key) || ownership.placement.owner(shard)?.name !== owner) {
+        this.enqueue(key)
+        continue
+      }
+      this.#sending.set(key, owner)
+      const read = this.#ring.hooks.call(() => state.get(key))
+      void this.#move(key, read, owner, batch, state)
+      reads.push(read)
+    }
+    await settledWithin(host, BATCH_WAIT_MS, reads)
+    batch.isSent = true
+    resolveOutcomes(this.#send(owner, batch.states))
+    return !(await outcomes).includes(OUTCOMES.refused)
+  }
+
+  async #move(
+    key: string,
+    read: Promise<unknown>,
+    owner: string,
+    batch: Batch,
+    state: RingState<unknown>,
+  ): Promise<void> {
+    const { host, settings, counters, warn } = this.#ring
+    let outcome: number | undefined = OUTCOMES.installed
+    try {
+      const value = await read
+      if (value !== undefined) {
+        checkWellFormed(key)
+        const entry = { key, bytes: encode(settings.codec, value, 'state') }
+        outcome = await this.#addTo(batch, entry)
+        if (outcome === OUTCOMES.pending) [outcome] = await this.#send(owner, [entry])
+      }
+      if (this.#isClosed) return // the key was reported as unconfirmed, and a reopened ring may be using its state
+      if (outcome === OUTCOMES.installed) {
+        await this.#ring.hooks.write(key, () => state.delete(key))
+        if (value !== undefined) counters.keysSent++
+      }
+    } catch (error) {
+      outcome = OUTCOMES.failed
+      warn('ERR_HANDOFF_FAILED', `cannot move the state of key "${key}", and will try again: ${errorMessage(error)}`)
+    }
+    this.#sending.delete(key)
+    if (outcome === OUTCOMES.installed) return this.#finish(key)
+    this.#onProgress()
+    const isPaced = outcome === OUTCOMES.refused && (await batch.outcomes).includes(OUTCOMES.refused)
+    if (isPaced)
+      this.enqueue(key) // its queue backs off
+    else host.schedule(MAX_BACKOFF_MS, () => this.enqueue(key))
+  }
+
+  async #addTo(batch: Batch, entry: KeyState): Promise<number | undefined> {
+    const bytes = entry.key.length + entry.bytes.length
+    if (batch.isSent || batch.bytes + bytes > MAX_BATCH_BYTES) return OUTCOMES.pending
+    batch.bytes += bytes
+    const index = batch.states.push(entry) - 1
+    return (await batch.outcomes)[index]
+  }
+
+  /** Returns one outcome per state. If the call fails, all count as refused. */
+  async #send(owner: string, states: readonly KeyState[]): Promise<Uint8Array> {
+    const { settings, call } = this.#ring
+    const refused = new Uint8Array(states.length).fill(OUTCOMES.refused)
+    if (states.length === 0 || this.#isClosed) return refused
+    const writer = writerFor(settings.name)
+    writer.integer(states.length)
+    for (const { key, bytes } of states) {
+      writer.text(key)
+      writer.bytes(bytes)
+    }
+    const options = { timeoutMs: settings.handoffTimeoutMs }
+    const outcomes = await call(owner, METHODS.handoff, writer.toBytes(), options).catch(() => refused)
+    return outcomes.length === states.length ? outcomes : refused
+  }
+}

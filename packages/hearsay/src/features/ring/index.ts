@@ -1,0 +1,218 @@
+import { badOption, HearsayError } from '../../base/errors.ts'
+import { forkSignal } from '../../node/fork-signal.ts'
+import type { Drain } from '../../node/leave.ts'
+import type { Plugin } from '../../node/plugin.ts'
+import { RING_PROTOCOL } from './protocol/protocol.ts'
+import { RingLayer } from './protocol/ring-layer.ts'
+import { ByteReader } from '../../base/encoding/byte-reader.ts'
+import { partition } from '../partition/index.ts'
+import { type RequestContext, rpc } from '../rpc/index.ts'
+import { escapeForTerminal } from '../../base/escape-for-terminal.ts'
+import { nameOf, watchIncompatible } from '../../plugin-api/context.ts'
+import { encodeStructured } from '../../plugin-api/structured-codec.ts'
+import { checkName, checkNoOptions } from '../../plugin-api/validation.ts'
+import type { RingApi, RingOptions, RingStats } from './api.ts'
+import { DESCRIBE_METHOD } from './describe.ts'
+import { HookRunner } from './handoff.ts'
+import { OpenRing } from './open-ring.ts'
+import { ringSettings } from './options.ts'
+import { reply } from './server.ts'
+import { METHODS, REPLIES } from './wire.ts'
+
+export type * from './api.ts'
+export { OpenRing } from './open-ring.ts'
+
+const OVERDUE_ADVICE = 'check the link to that member and its warnings, or stop it'
+
+/**
+ * Divides keys among members, routes requests to their owners, and moves their state when owners change. It adds
+ * `node.ring()`. Keys are placed by rendezvous hashing (Thaler and Ravishankar, 1998), for the purpose of Uber's Ringpop.
+ *
+ * @example
+ * const node = await createNode({ plugins: [ring()] })
+ * const jobs = node.ring('jobs')
+ * await jobs.ready()
+ * console.log(jobs.owner('job-17').name)
+ */
+export function ring(...none: []): Plugin<RingApi, never, { readonly rings: readonly RingStats[] }> {
+  checkNoOptions('ring', none, 'node.ring()')
+  return {
+    name: 'ring',
+    setup(context) {
+      const { node, host, settings: nodeSettings } = context
+      const calls = context.use(rpc())
+      const call = calls.request.bind(calls)
+      const quorum = context.use(partition()).partition
+      const minSuspicionMs = nodeSettings.swim.suspicionMult * nodeSettings.swim.probeIntervalMs
+      const mounted = context.mount(RING_PROTOCOL, (env, peers) => new RingLayer(env, peers, node.name, minSuspicionMs))
+      const rings = new Map<string, OpenRing>()
+      const run = <T>(action: () => T): T => context.run(action)
+      const isNodeBusy = (): boolean => {
+        for (const open of rings.values()) if (open.isBusy) return true
+        return false
+      }
+      const describeIncompatible = (): string | undefined => {
+        const names = escapeForTerminal(mounted.peers.incompatible.slice(0, 5).join(', '))
+        return names === ''
+          ? undefined
+          : `members of another version may serve its keys; upgrade or stop them: ${names}`
+      }
+      let isLeaving = false
+      /** Set if the node closes while work runs. Peers then get no consent, and wait as after a crash. */
+      let isAbandoned = false
+
+      const serve = (
+        method: string,
+        ifClosed: Uint8Array,
+        action: (open: OpenRing, reader: ByteReader, request: RequestContext) => Uint8Array | Promise<Uint8Array>,
+      ): unknown =>
+        calls.handle(method, (payload, request) => {
+          const reader = new ByteReader(payload)
+          const open = rings.get(reader.text('a ring name'))
+          return open === undefined ? ifClosed : action(open, reader, request)
+        })
+      for (const method of [METHODS.request, METHODS.nested])
+        serve(method, reply(REPLIES.moved), (open, reader, request) =>
+          open.server.handle(reader, request, method === METHODS.nested),
+        )
+      serve(METHODS.borrow, Uint8Array.of(0), (open, reader) => open.server.onBorrow(reader))
+      serve(METHODS.handoff, new Uint8Array(0), (open, reader, { from }) => open.receiver.receive(reader, from))
+      serve(METHODS.claim, Uint8Array.of(0), async (open, reader, request) =>
+        Uint8Array.of(Number(await open.onClaim(reader, request))),
+      )
+      calls.handle(DESCRIBE_METHOD, () =>
+        encodeStructured(
+          [...rings.values()].map((open) => ({ ...open.stats(), claims: open.context.ownership.self.claims })),
+        ),
+      )
+
+      mounted.on('progress', ({ ring: name }) => rings.get(name)?.onProgress())
+      mounted.on('flush-due', ({ ring: name }) => rings.get(name)?.flush())
+      mounted.on('load', ({ ring: name, member, load }) => rings.get(name)?.balancer?.onLoad(member, load))
+      mounted.on('overdue', ({ ring: name }) => {
+        const open = rings.get(name)
+        if (open === undefined || open.context.ownership.self.weight === 0) return
+        open.context.counters.handoffTimeouts++
+        open.context.warn('ERR_HANDOFF_TIMEOUT', `${describeOverdue(open)}: ${OVERDUE_ADVICE}`)
+      })
+      mounted.on('timeout', ({ ring: name, peer }) => {
+        const open = rings.get(name)?.context
+        if (open === undefined || open.ownership.self.weight === 0) return
+        const problem = `${nameOf(context, peer)} left the ring, and may have handed keys to a member that has not appeared`
+        open.counters.handoffTimeouts++
+        open.warn('ERR_HANDOFF_TIMEOUT', `${problem} within ${open.settings.handoffTimeoutMs} ms`)
+      })
+      context.diagnose(() =>
+        [...rings.values()]
+          .filter(({ context: { ownership } }) => ownership.awaited.some(({ isOverdue }) => isOverdue))
+          .map((open) => ({
+            code: 'ERR_HANDOFF_TIMEOUT',
+            message: `ring "${open.name}": ${describeOverdue(open)}`,
+            advice: OVERDUE_ADVICE,
+          })),
+      )
+      const lease = quorum?.watchLease(() => rings.forEach((open) => open.onLease()))
+      const updateLease = (): void => {
+        if (!isAbandoned) quorum?.setLeaseWanted([...rings.values()].some((open) => open.needsLease))
+      }
+      const updateWeights = (): void => rings.forEach((open) => open.updateWeight())
+      context.membership.swim.on('member-updated', ({ member }) => member.node === node.name && updateWeights())
+      watchIncompatible(context, mounted.peers, updateWeights)
+      context.onEvent(({ type }) => (type as string) === 'partition' && updateWeights())
+
+      // The handoff starts in `leave`, while hooks can still write to stores, and may continue in `drain`.
+      context.hook('leave', ({ signal }) => {
+        isLeaving = true
+        const handovers = [...rings.values()].map((open) => open.handOver({ signal: forkSignal(signal) }))
+        return handovers.length === 0 ? undefined : Promise.all(handovers).then(() => undefined)
+      })
+      context.hook(
+        'drain',
+        async (drain) => void (await Promise.all([...rings.values()].map((open) => finish(open, drain)))),
+      )
+      context.hook('closing', () => {
+        isAbandoned = isNodeBusy()
+        for (const open of rings.values()) open.stop()
+      })
+      context.stats(() => ({ rings: [...rings.values()].map((open) => open.stats()) }))
+
+      return {
+        ring(name: string, options = {}) {
+          context.assertOpen()
+          if (isLeaving) throw new HearsayError('ERR_CLOSED', 'cannot open a ring, because the node is leaving')
+          checkName('ring', name)
+          const settings = ringSettings(name, options as RingOptions)
+          if (rings.has(name))
+            throw badOption(`ring "${name}" is already open on this node: reuse it, or close it first`)
+          if (settings.requireQuorum && quorum === undefined)
+            throw badOption('requireQuorum needs the node option "partition", such as { expected: 3 }')
+          const ownership = run(() =>
+            mounted.layer.open(name, 0, settings.handoffTimeoutMs, settings.requireQuorum ? lease : undefined),
+          )
+          const counters = {
+            requests: 0,
+            failed: 0,
+            served: 0,
+            keysSent: 0,
+            keysReceived: 0,
+            handoffTimeouts: 0,
+            conflicts: 0,
+          }
+          const warn = (code: string, message: string): void =>
+            context.warn({ code, message: `ring "${name}": ${message}`, peer: `ring ${name}` })
+          const hasQuorum = (): boolean => !settings.requireQuorum || quorum?.view.quorumStatus === 'majority'
+          const open: OpenRing = new OpenRing(
+            {
+              settings,
+              host,
+              ownership,
+              counters,
+              hooks: new HookRunner(host, settings.handoffTimeoutMs, () => open.onHandoffProgress()),
+              call,
+              isNodeBusy,
+              hasQuorum,
+              describeIncompatible,
+              run,
+              warn,
+            },
+            {
+              node,
+              isEligible: () =>
+                hasQuorum() &&
+                describeIncompatible() === undefined &&
+                Object.entries(settings.tags).every(([tag, value]) => node.tags[tag] === value),
+              sendLoad: (member, load) => run(() => mounted.layer.sendLoad(name, member, load)),
+              nameOf: (peer) => nameOf(context, peer),
+              updateLease,
+              onClose() {
+                rings.delete(name)
+                if (!isAbandoned) run(() => mounted.layer.close(name))
+                updateLease()
+              },
+            },
+          )
+          rings.set(name, open)
+          open.updateWeight()
+          void node.ready.then(() => rings.get(name) === open && run(() => ownership.onJoined()))
+          return open as never
+        },
+      }
+    },
+  }
+}
+
+function describeOverdue(open: OpenRing): string {
+  return `${open.describeWait()} after ${open.context.settings.handoffTimeoutMs} ms, so the keys that this node has gained still wait`
+}
+
+/** Completes the handoff of a leaving node, and reports the keys that remain. */
+async function finish(open: OpenRing, { signal, report }: Drain): Promise<void> {
+  const keys = await open.handOver({ signal: forkSignal(signal) })
+  if (keys.length === 0 && open.scanFailure === undefined) return
+  const reason = open.stats().owners === 0 ? 'no-peer' : 'timeout'
+  const cause = reason === 'no-peer' ? 'no other member owns keys' : 'the leave timed out'
+  const problem =
+    open.scanFailure ?? `it could not hand over ${keys.length} key(s), such as "${keys[0]}", because ${cause}`
+  const message = `ring "${open.name}": ${problem}`
+  report({ kind: 'ring', name: open.name, reason, isOnDisk: false, message })
+}

@@ -1,0 +1,401 @@
+import { EventEmitter } from 'events'
+import type { ByteReader } from '../../base/encoding/byte-reader.ts'
+import { badOption, checkString, errorMessage, HearsayError } from '../../base/errors.ts'
+import type { PeerId } from '../../core/env.ts'
+import type { Member } from '../../node/api.ts'
+import type { BaseNode } from '../../node/base-node.ts'
+import { DEFAULT_LEAVE_TIMEOUT_MS } from '../../node/leave.ts'
+import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import { safely } from '../../node/safely.ts'
+import { Waiters, type WaitOptions } from '../../plugin-api/waiters.ts'
+import type { RequestOptions } from '../rpc/index.ts'
+import type { KeyHold, Ring, RingEvents, RingMember, RingRequestOptions, RingStats } from './api.ts'
+import { Balancer } from './balancer.ts'
+import { DEFAULT_TIMEOUT_MS, emptyRing, NO_MAJORITY, RingClient } from './client.ts'
+import type { RingContext } from './context.ts'
+import { HandoffReceiver } from './handoff-receiver.ts'
+import { HandoffSender } from './handoff-sender.ts'
+import { Holds } from './holds.ts'
+import { checkCount, checkWeight } from './options.ts'
+import { type Candidate, Placement, SHARD_COUNT, shardOf } from './protocol/placement.ts'
+import { MAX_CLAIMS } from './protocol/protocol.ts'
+import { leaseLost, RingServer } from './server.ts'
+import { checkKey, METHODS, writerFor } from './wire.ts'
+
+/** How long a leaving member waits for its peers to learn that they must send their requests elsewhere. */
+const ANNOUNCE_MS = 1000
+const SCAN_RETRY_MS = 500
+
+/** What an open ring needs from its plugin. */
+export interface RingOwner {
+  readonly node: BaseNode
+  /** Returns whether the node's tags, its quorum and the versions of its peers allow it to own keys. */
+  isEligible(): boolean
+  sendLoad(member: string, load: number): void
+  nameOf(peer: PeerId): string
+  /** Called when {@link OpenRing.needsLease} may have changed. */
+  updateLease(): void
+  onClose(): void
+}
+
+/** A ring on one node. The plugin calls the methods that are not part of {@link Ring}. */
+export class OpenRing extends EventEmitter<RingEvents> implements Ring {
+  readonly name: string
+  readonly context: RingContext
+  readonly server: RingServer
+  readonly receiver: HandoffReceiver
+  readonly balancer: Balancer | undefined
+  /** Set while the keys to hand over are unknown, because the `keys` hook throws. */
+  scanFailure: string | undefined
+  readonly #owner: RingOwner
+  readonly #holds = new Holds((key) => this.#sender.enqueue(key))
+  readonly #sender: HandoffSender
+  readonly #client: RingClient
+  readonly #waiters: Waiters
+  #weight: number
+  /** The placement for which the outgoing keys were found, and the last `change` was emitted. */
+  #scanned = new Placement([])
+  /** The scan that is in progress. Peers get no status until it has ended. */
+  #scan: { readonly placement: Placement; readonly steps: Iterator<void> } | undefined
+  #isReadyDue = true
+  #isProgressDue = false
+  /** A node that is still joining has no quorum either, but no reason to doubt its connections. */
+  #hadQuorum = false
+  #isLeaving = false
+  #isClosed = false
+  #closing: Promise<{ unconfirmed: string[] }> | undefined
+
+  constructor(context: RingContext, owner: RingOwner) {
+    super()
+    const { name, weight, balance } = context.settings
+    const holds = this.#holds
+    this.name = name
+    this.context = context
+    this.#owner = owner
+    this.#weight = weight
+    this.#waiters = new Waiters(context.host)
+    this.#sender = new HandoffSender(context, holds, () => this.onHandoffProgress())
+    this.#client = new RingClient(context, this.#waiters, () => this.#hadQuorum && this.#lacksMajority())
+    this.receiver = new HandoffReceiver(context, holds, this.#sender)
+    this.server = new RingServer(context, holds, this.#sender, (shard) => this.balancer?.count(shard))
+    this.balancer =
+      balance &&
+      new Balancer(context, balance, {
+        sendLoad: (member, load) => owner.sendLoad(member, load),
+        offer: (member, shards) => this.#askToClaim(member, shards, true, { timeoutMs: balance.intervalMs }),
+      })
+  }
+
+  /** Whether work on a key is running. */
+  get isBusy(): boolean {
+    return this.#holds.size > 0
+  }
+
+  /** Whether the ring is exclusive, and this node may serve keys or is still working on some. */
+  get needsLease(): boolean {
+    const { settings, ownership } = this.context
+    return settings.requireQuorum && (ownership.self.weight > 0 || this.isBusy)
+  }
+
+  async ready(options: RequestOptions = {}): Promise<void> {
+    const limits = checkLimits(options, DEFAULT_TIMEOUT_MS)
+    if (await this.#waiters.wait(() => this.#isReady(), limits)) return
+    const cause = this.describeWait()
+    throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}" was not ready within ${limits.timeoutMs} ms: ${cause}`)
+  }
+
+  owner(key: string): Member {
+    this.#assertOpen()
+    return this.#memberOf(this.context.ownership.placement.owner(shardOf(checkString('a key', key))))
+  }
+
+  owners(key: string, count: number): Member[] {
+    this.#assertOpen()
+    checkCount('count', count, 1)
+    const owners = this.context.ownership.placement.owners(shardOf(checkString('a key', key)), count)
+    if (owners.length === 0) throw emptyRing(this.context)
+    return owners.map((owner) => this.#memberOf(owner))
+  }
+
+  owns(key: string): boolean {
+    this.context.host.reportLag()
+    return this.server.serves(checkString('a key', key)) && !this.#isClosed
+  }
+
+  members(): RingMember[] {
+    this.#assertOpen()
+    return this.context.ownership.placement.candidates.map((owner) => ({
+      member: this.#memberOf(owner),
+      weight: owner.weight,
+      movedShards: owner.claims.size,
+    }))
+  }
+
+  async request(key: string, request?: unknown, options: RingRequestOptions = {}): Promise<unknown> {
+    this.#assertOpen()
+    return this.#client.request(key, request, options)
+  }
+
+  async acquire(key: string, options: RequestOptions = {}): Promise<KeyHold | undefined> {
+    return (await this.acquireOrBorrow(key, options)) as KeyHold | undefined
+  }
+
+  /** With `borrowAfterMs`, it may also hold a key that this node lends, or resolve with the member that lends it. */
+  async acquireOrBorrow(
+    key: string,
+    options: RequestOptions,
+    borrowAfterMs?: number,
+  ): Promise<KeyHold | Member | undefined> {
+    const { host, ownership } = this.context
+    const { signal, timeoutMs } = checkLimits(options, DEFAULT_TIMEOUT_MS)
+    const deadline = host.now() + timeoutMs
+    const hasOwners = (): boolean => ownership.placement.candidates.length > 0
+    checkKey(key)
+    const isKnown = await this.#waiters.wait(() => hasOwners() || ownership.isReady, { signal, timeoutMs })
+    this.#assertOpen()
+    const hold = isKnown && (await this.server.admit(key, { signal, timeoutMs: deadline - host.now() }, borrowAfterMs))
+    if (typeof hold === 'object') {
+      if ('lender' in hold) return this.#owner.node.member(hold.lender)
+      const controller = new AbortController()
+      hold.onEvict = (error) => controller.abort(error)
+      return { release: hold.release, signal: controller.signal }
+    }
+    if (hold === 'busy')
+      throw new HearsayError('ERR_BUSY', `too many requests wait for a handoff in ring "${this.name}"`)
+    if (hold !== 'moved')
+      throw new HearsayError('ERR_TIMEOUT', `key "${key}" of ring "${this.name}" did not arrive within ${timeoutMs} ms`)
+    if (!hasOwners()) throw emptyRing(this.context)
+    return undefined
+  }
+
+  async move(key: string, member: string | { readonly name: string }, options: RequestOptions = {}): Promise<void> {
+    this.#assertOpen()
+    const shard = shardOf(checkString('a key', key))
+    const name: unknown = typeof member === 'object' ? Reflect.get(member ?? {}, 'name') : member
+    const { signal, timeoutMs } = checkLimits(options, DEFAULT_TIMEOUT_MS)
+    if (typeof name !== 'string') throw badOption('the second argument of move() must be a member or its name')
+    await this.#askToClaim(name, [shard], false, { timeoutMs, ...(signal && { signal }) })
+  }
+
+  setWeight(weight: number): void {
+    this.#assertOpen()
+    this.#weight = checkWeight(weight)
+    this.updateWeight()
+  }
+
+  async drain(options: RequestOptions = {}): Promise<{ unconfirmed: string[] }> {
+    const limits = checkLimits(options, Math.max(DEFAULT_LEAVE_TIMEOUT_MS, this.context.settings.handoffTimeoutMs))
+    const unconfirmed = await this.handOver(limits)
+    if (this.scanFailure === undefined) return { unconfirmed }
+    throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": ${this.scanFailure}`)
+  }
+
+  async close(options: RequestOptions = {}): Promise<{ unconfirmed: string[] }> {
+    checkLimits(options, DEFAULT_LEAVE_TIMEOUT_MS)
+    this.#closing ??= this.drain(options).finally(() => this.stop())
+    return this.#closing
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  /** Gives up all keys. Resolves with those that remain, when nothing more can be handed over or the wait has ended. */
+  async handOver(limits: WaitOptions): Promise<string[]> {
+    const { ownership, counters } = this.context
+    const hasNoOwner = (): boolean => ownership.isReady && ownership.placement.candidates.length === 0
+    const isDone = (): boolean =>
+      this.#scanned === ownership.placement &&
+      (this.#sender.outgoing.size === 0 || (hasNoOwner() && !this.#sender.isBusy))
+    const wasLeaving = this.#isLeaving
+    this.#isLeaving = true
+    this.updateWeight()
+    this.flush()
+    try {
+      if ((await this.#waiters.wait(isDone, limits)) && !wasLeaving && counters.served > 0)
+        await this.#waiters.wait(() => ownership.isReady, { signal: limits.signal, timeoutMs: ANNOUNCE_MS })
+    } catch {
+      // aborted or closed: the result says what remains
+    }
+    while (this.#scan !== undefined && !this.#isClosed) this.flush()
+    return [...this.#sender.outgoing.keys()]
+  }
+
+  /** Ends the ring without a handoff. */
+  stop(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    const error = this.#closedError()
+    this.#waiters.close(error)
+    this.server.waiters.close(error)
+    this.#sender.close()
+    this.#holds.abortAll(error)
+    this.balancer?.close()
+    this.#owner.onClose()
+  }
+
+  updateWeight(): void {
+    const { ownership, run, hasQuorum } = this.context
+    this.#hadQuorum ||= hasQuorum()
+    if (!this.#isClosed) run(() => ownership.setWeight(this.#owner.isEligible() && !this.#isLeaving ? this.#weight : 0))
+    this.#waiters.notify() // the quorum may have changed
+  }
+
+  /** Handles a change of the node's lease. */
+  onLease(): void {
+    const { settings, ownership, run } = this.context
+    if (!settings.requireQuorum || !run(() => ownership.onLease())) return
+    this.#sender.loans.endAll()
+    this.#holds.abortAll(leaseLost(this.name))
+  }
+
+  /** Says what keeps this node from serving all of its keys. */
+  describeWait(): string {
+    const { ownership, describeIncompatible } = this.context
+    const waits = ownership.awaited.slice(0, 3).map(({ peer, shards }) => {
+      const problem = shards === 0 ? 'has not confirmed a change' : `has not handed over ${shards} shard(s)`
+      return `${this.#owner.nameOf(peer)} ${problem}`
+    })
+    if (this.#lacksMajority()) waits.push(NO_MAJORITY)
+    return (
+      describeIncompatible() ??
+      (waits.join(', ') || 'the node has not joined its cluster, or has not heard from every member that may hold keys')
+    )
+  }
+
+  /** Handles a call of `METHODS.claim`. Returns whether this node accepts the shards. */
+  async onClaim(reader: ByteReader, { signal }: WaitOptions): Promise<boolean> {
+    const isOffer = reader.byte('the kind of move') === 1
+    const length = reader.integer('the number of shards', 1, MAX_CLAIMS)
+    const shards = Array.from({ length }, () => reader.integer('a shard', 0, SHARD_COUNT - 1))
+    if (isOffer) return this.balancer?.accept(shards) ?? false
+    return this.#claim(shards, { signal }).catch(() => false)
+  }
+
+  async #claim(shards: readonly number[], options: WaitOptions): Promise<boolean> {
+    const { ownership, run } = this.context
+    for (const shard of shards) this.balancer?.pin(shard)
+    if (!run(() => ownership.claim(shards))) return false
+    // A member that has not seen this claim could not outrank it in a later move.
+    const isSettled = (): boolean => ownership.isConfirmed || ownership.self.weight === 0
+    if ((await this.#waiters.wait(isSettled, options)) === true) return true
+    throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": not every member has confirmed the move in time`)
+  }
+
+  /** Resumes the work that waits for the ownership to change. */
+  onProgress(): void {
+    const { ownership } = this.context
+    this.#owner.updateLease()
+    this.server.waiters.notify()
+    this.#waiters.notify()
+    if (!this.#isReadyDue || !this.#isReady() || this.#scanned !== ownership.placement || this.#isClosed) return
+    this.#isReadyDue = false
+    safely(() => this.emit('ready'))
+  }
+
+  /** Starts the handoffs that a change requires, and then tells the peers which shards this node still holds. */
+  flush(): void {
+    const { ownership, run, warn } = this.context
+    const { placement } = ownership
+    const previous = this.#scanned
+    if (this.#isClosed) return
+    try {
+      if (placement !== previous && this.#scan?.placement !== placement)
+        this.#scan = { placement, steps: this.#sender.scan() }
+      if (this.#scan?.steps.next().done === false) return run(() => ownership.scheduleFlush(0))
+      this.#scan = this.scanFailure = undefined
+    } catch (error) {
+      this.#scan = undefined
+      this.scanFailure = `its state could not be handed over, because keys() failed: ${errorMessage(error)}`
+      warn('ERR_HANDOFF_FAILED', `cannot list the keys to hand over, and will try again: ${errorMessage(error)}`)
+      return run(() => ownership.scheduleFlush(SCAN_RETRY_MS))
+    }
+    this.#scanned = placement
+    run(() => ownership.flush(this.#sender.shards))
+    if (placement === previous) return
+    const [before, after] = [previous.candidates, placement.candidates]
+    if (before.length !== after.length || before.some((owner, i) => owner !== after[i])) {
+      const previousOwner = (key: string): string | undefined => previous.owner(shardOf(key))?.name
+      this.#isReadyDue = true
+      if (this.listenerCount('change') > 0)
+        safely(() => this.emit('change', { members: this.members(), previousOwner }))
+    }
+    this.onProgress()
+  }
+
+  stats(): RingStats {
+    const { ownership, counters } = this.context
+    const { name, server } = this
+    const owners = ownership.placement.candidates.length
+    const keysToSend = this.#sender.outgoing.size
+    return { name, owners, weight: ownership.self.weight, waiting: server.waiters.size, keysToSend, ...counters }
+  }
+
+  #isReady(): boolean {
+    const { ownership, hasQuorum, describeIncompatible } = this.context
+    return ownership.isReady && !this.#sender.isSendingOwnKey && hasQuorum() && describeIncompatible() === undefined
+  }
+
+  #lacksMajority(): boolean {
+    const { ownership, hasQuorum } = this.context
+    return !hasQuorum() || (ownership.term === 0 && ownership.self.weight > 0)
+  }
+
+  /** The longer the list of held shards, the less often it is sent. */
+  onHandoffProgress(): void {
+    const { host, ownership, run } = this.context
+    if (this.#isProgressDue) return
+    this.#isProgressDue = true
+    host.afterCallback(() => {
+      this.#isProgressDue = false
+      if (this.#isClosed) return
+      run(() => ownership.scheduleFlush(Math.min(this.#sender.outgoing.size / 100, 200)))
+      this.onProgress()
+    })
+  }
+
+  async #askToClaim(
+    member: string,
+    shards: readonly number[],
+    isOffer: boolean,
+    options: RequestOptions,
+  ): Promise<void> {
+    const isOwner = (): boolean => this.context.ownership.placement.candidates.some(({ name }) => name === member)
+    const writer = writerFor(this.name)
+    writer.byte(Number(isOffer))
+    writer.integer(shards.length)
+    for (const shard of shards) writer.integer(shard)
+    // This node claims at once. After a call to itself, it would outbid a claim that has arrived in the meantime.
+    const ask = async (): Promise<boolean> =>
+      member === this.context.ownership.self.name && !isOffer
+        ? this.#claim(shards, options)
+        : (await this.context.call(member, METHODS.claim, writer.toBytes(), options))[0] === 1
+    if (isOwner() && (await ask())) return
+    if (isOwner())
+      throw new HearsayError(
+        'ERR_BUSY',
+        `${member} accepts no more moved keys in ring "${this.name}", or is leaving it`,
+      )
+    throw new HearsayError('ERR_NO_SUCH_MEMBER', `"${member}" owns no keys in ring "${this.name}": see ring.members()`)
+  }
+
+  #memberOf(owner: Candidate | undefined): Member {
+    const member = owner && this.#owner.node.member(owner.name)
+    if (member === undefined) throw emptyRing(this.context)
+    return member
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw this.#closedError()
+  }
+
+  #closedError(): HearsayError {
+    return new HearsayError('ERR_CLOSED', `ring "${this.name}" is closed`)
+  }
+}
+
+function checkLimits(options: RequestOptions, defaultTimeoutMs: number): WaitOptions & { readonly timeoutMs: number } {
+  checkOptionTypes(options, { signal: ['object'], timeoutMs: ['number'] })
+  checkDelay('timeoutMs', options.timeoutMs)
+  return { signal: options.signal, timeoutMs: options.timeoutMs ?? defaultTimeoutMs }
+}

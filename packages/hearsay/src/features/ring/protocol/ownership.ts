@@ -1,0 +1,456 @@
+import type { BoundedMap } from '../../../base/bounded-map.ts'
+import type { Env, PeerId, TimerId } from '../../../core/env.ts'
+import type { MemberLocation, Peers, QuorumLease } from '../../../core/ports.ts'
+import { type Candidate, candidate, outranks, Placement } from './placement.ts'
+import {
+  MAX_CLAIMS,
+  MAX_WEIGHT,
+  type MemberVersion,
+  RING_TAGS,
+  type RingEvent,
+  type RingMessage,
+  type RingStatus,
+} from './protocol.ts'
+
+/** The backoff between two requests for a peer's status. */
+const MIN_POLL_MS = 100
+const MAX_POLL_MS = 1000
+/** For this long, a status with a lower version counts as reordered. Later it is accepted, so a false version heals. */
+const REORDER_MS = 1000
+const MAX_GENERATION = 0xffff_ffff
+/** The number of changes of peers that a node remembers while it waits for confirmations. */
+const MAX_HISTORY = 1024
+const NOT_WAITING = { deadline: Number.POSITIVE_INFINITY, isOverdue: false } as const
+
+/** The other live members that speak the ring protocol. */
+export interface RingPeers extends Peers {
+  instanceOf(peer: PeerId): number | undefined
+  locationOf(peer: PeerId): MemberLocation
+}
+
+/** The services that the rings of one node share. */
+export interface RingContext {
+  readonly env: Env<RingMessage, RingEvent>
+  readonly peers: RingPeers
+  readonly self: string
+  /** Returns a number that is higher than any version that this node has sent. */
+  nextVersion(): number
+  /** The instances that this node has seen leave or fail, or that a peer has seen leave. */
+  readonly gone: BoundedMap<number, true>
+  /** The instances that this node has most recently seen leave. */
+  readonly left: BoundedMap<number, true>
+}
+
+/** The state of one peer in one ring. */
+class Peer {
+  readonly id: PeerId
+  readonly instance: number
+  /** Undefined unless the peer has the ring open. */
+  candidate: Candidate | undefined
+  /** 0 until the peer has answered. */
+  version = 0
+  versionAt = 0
+  seen = 0
+  /** The versions that the peer knows, and this node does not know yet. */
+  missing: readonly MemberVersion[] = []
+  /** The shards that the peer has yet to hand over. */
+  held: ReadonlySet<number> = new Set()
+  /** When this node's wait for the peer is overdue. It keeps waiting. Infinite while it does not wait. */
+  deadline = Number.POSITIVE_INFINITY
+  isOverdue = false
+  /** When to ask for the peer's status. Infinite while there is no need. */
+  pollAt = 0
+  pollMs = MIN_POLL_MS
+  isReplyDue = false
+  /** The number of held shards in the last status that was sent to the peer. */
+  sentHeld = 0
+
+  constructor(id: PeerId, instance: number) {
+    this.id = id
+    this.instance = instance
+  }
+}
+
+/** Decides whether a shard has been this node's ever since all peers last confirmed. */
+interface History {
+  /** Every rank that this node and its peers have had since then. */
+  readonly own: Candidate[]
+  readonly rivals: Candidate[]
+  /** The shards that had not arrived then. Their holders may pass them to a member that this node does not know. */
+  readonly held: readonly ReadonlySet<number>[]
+}
+
+/**
+ * Decides which shards of one ring this node may serve. Being the owner is not enough: a shard that the node has gained
+ * is served only when every peer has confirmed that it has neither work nor state left for it. See README.md.
+ */
+export class Ownership {
+  readonly ring: string
+  readonly #context: RingContext
+  readonly #timerKey: number
+  readonly #timeoutMs: number
+  readonly #lease: QuorumLease | undefined
+  readonly #peers = new Map<PeerId, Peer>()
+  readonly #byInstance = new Map<number, Peer>()
+  /** The members that were still missing when the peer that listed them left the ring. They may have its keys. */
+  readonly #successors = new Map<PeerId, { missing: readonly MemberVersion[]; readonly deadline: number }>()
+  #self: Candidate
+  #version: number
+  /** The version at the last reset. A peer that answered an older one with a closed ring may have opened it since. */
+  #firstVersion: number
+  /** The term of the lease in which the confirmations were given. */
+  #term = 0
+  #placement: Placement | undefined
+  #isOpen = true
+  #hasJoined = false
+  #isConfirmed = false
+  /** The peers that hold shards of this node. */
+  #holders: readonly Peer[] = []
+  /** Undefined if no shard may be served without new confirmations. */
+  #history: History | undefined
+  #timer: TimerId = 0
+  #timerAt = Number.POSITIVE_INFINITY
+
+  /** @param lease - Makes the ownership exclusive: shards are served only under it. */
+  constructor(
+    context: RingContext,
+    ring: string,
+    timerKey: number,
+    weight: number,
+    timeoutMs: number,
+    lease?: QuorumLease,
+  ) {
+    this.#lease = lease
+    this.#term = this.term
+    this.#context = context
+    this.ring = ring
+    this.#timerKey = timerKey
+    this.#timeoutMs = timeoutMs
+    this.#self = candidate(context.self, weight, context.peers.locationOf(context.env.self).zone)
+    this.#version = this.#firstVersion = context.nextVersion()
+    for (const peer of context.peers.neighbors) this.#add(peer)
+    this.#review()
+  }
+
+  get self(): Candidate {
+    return this.#self
+  }
+
+  /** The current assignment of shards. It is a new object whenever owners may have changed. */
+  get placement(): Placement {
+    return (this.#placement ??= new Placement([this.#self, ...this.#rivals()]))
+  }
+
+  /** Whether the node knows all members, and they know its weight and claims. */
+  get isConfirmed(): boolean {
+    return this.#isConfirmed
+  }
+
+  /** The current term of the lease, or 0 if there is none. It is always 1 in a ring that needs no lease. */
+  get term(): number {
+    return this.#lease?.term ?? 1
+  }
+
+  /** Whether the lease, if one is needed, has lasted since the last {@link onLease}. */
+  get isInTerm(): boolean {
+    return this.#term > 0 && this.#term === this.term
+  }
+
+  /** The peers that this node is waiting for, with the number of its shards that each still holds. */
+  get awaited(): { readonly peer: PeerId; readonly shards: number; readonly isOverdue: boolean }[] {
+    return [...this.#peers.values()]
+      .filter(({ deadline }) => deadline < Number.POSITIVE_INFINITY)
+      .map(({ id, held, isOverdue }) => ({
+        peer: id,
+        shards: [...held].filter((s) => this.isOwner(s)).length,
+        isOverdue,
+      }))
+  }
+
+  /** Whether the ring is closed, and has nothing more to send. */
+  get isFinished(): boolean {
+    return !this.#isOpen && this.#nextEventAt() === Number.POSITIVE_INFINITY
+  }
+
+  /** Whether the node knows all members, and serves every shard that it owns. */
+  get isReady(): boolean {
+    return this.#isConfirmed && this.#holders.length === 0
+  }
+
+  /** Returns whether this node owns a shard, whether or not it has been handed over. */
+  isOwner(shard: number): boolean {
+    return this.placement.owner(shard) === this.#self
+  }
+
+  /** Returns the name of a peer that has yet to hand a shard over. */
+  holderOf(shard: number): string | undefined {
+    return this.#holders.find(({ held }) => held.has(shard))?.candidate?.name
+  }
+
+  /** Returns whether this node may serve a shard now. */
+  serves(shard: number): boolean {
+    if (!this.isOwner(shard) || this.#holders.some(({ held }) => held.has(shard))) return false
+    if (!this.isInTerm) return false
+    if (this.#isConfirmed) return true
+    if (this.#history === undefined || this.#history.held.some((held) => held.has(shard))) return false
+    const { own, rivals } = this.#history
+    return own.every((self) => self.weight > 0 && rivals.every((r) => outranks(self, r, shard)))
+  }
+
+  /** Reports that the node is in its cluster. Until then, it cannot know who else owns shards, and confirms no peer. */
+  onJoined(): void {
+    this.#hasJoined = true
+    for (const peer of this.#peers.values()) peer.isReplyDue ||= peer.candidate !== undefined
+    this.#review()
+  }
+
+  setWeight(weight: number): void {
+    if (weight === this.#self.weight) return
+    this.#announce({ ...this.#self, weight, claims: weight > 0 ? this.#self.claims : new Map() })
+  }
+
+  /** Makes this node the owner of some shards. Returns false if it has no weight, or would have too many claims. */
+  claim(shards: readonly number[]): boolean {
+    const claims = new Map(this.#self.claims)
+    const rivals = this.#rivals()
+    for (const shard of shards.filter((next) => !claims.has(next))) {
+      const highest = rivals.reduce((max, rival) => Math.max(max, rival.claims.get(shard) ?? 0), 0)
+      claims.set(shard, Math.min(highest + 1, MAX_GENERATION))
+    }
+    if (this.#self.weight === 0 || claims.size > MAX_CLAIMS) return false
+    if (claims.size > this.#self.claims.size) this.#announce({ ...this.#self, claims })
+    return true
+  }
+
+  /** Gives up the claims that match. */
+  unclaim(matches: (shard: number) => boolean): void {
+    const claims = new Map([...this.#self.claims].filter(([shard]) => !matches(shard)))
+    if (claims.size < this.#self.claims.size) this.#announce({ ...this.#self, claims })
+  }
+
+  /** Starts again as a new member would, because peers may have declared this node failed and taken its shards. */
+  reset(): void {
+    this.#history = undefined
+    this.#announce({ ...this.#self, claims: new Map() }, true)
+  }
+
+  /** Handles a change of the lease. Returns whether a term has ended, after which the work of that term must stop. */
+  onLease(): boolean {
+    const previous = this.#term
+    this.#term = this.term
+    if (this.#term === previous) this.#review()
+    else this.reset()
+    return previous > 0 && this.#term !== previous
+  }
+
+  /** Asks for a `flush-due` event within `delayMs`. */
+  scheduleFlush(delayMs: number): void {
+    const { env } = this.#context
+    const at = env.now() + Math.max(0, delayMs)
+    if (at >= this.#timerAt) return
+    env.clearTimer(this.#timer)
+    this.#timerAt = at
+    this.#timer = env.setTimer(Math.max(0, Math.ceil(delayMs)), 0, this.#timerKey)
+  }
+
+  /**
+   * Sends each peer that needs it this node's status.
+   * @param held - The shards that this node does not own in the current placement, but has work or state for.
+   */
+  flush(held: readonly number[]): void {
+    const now = this.#context.env.now()
+    const members = [...this.#peers.values()].filter((peer) => peer.candidate !== undefined || peer.version === 0)
+    for (const peer of this.#peers.values()) {
+      const { candidate: rival } = peer
+      const heldForPeer = rival === undefined ? [] : held.filter((shard) => outranks(rival, this.#self, shard))
+      const wantsReply = peer.pollAt <= now
+      if (!wantsReply && !peer.isReplyDue && heldForPeer.length === peer.sentHeld) continue
+      if (wantsReply) {
+        peer.pollAt = now + peer.pollMs
+        peer.pollMs = Math.min(2 * peer.pollMs, MAX_POLL_MS)
+      }
+      peer.isReplyDue = false
+      peer.sentHeld = heldForPeer.length
+      this.#send(peer, {
+        ...closedStatus(this.ring, this.#version, this.#hasJoined || !this.#isOpen ? peer.version : 0),
+        isOpen: this.#isOpen,
+        weight: this.#self.weight,
+        claims: [...this.#self.claims].map(([shard, generation]) => ({ shard, generation })),
+        held: heldForPeer,
+        members: members.filter((other) => other !== peer).map(({ instance, version }) => ({ instance, version })),
+        left: [...this.#context.left.keys()],
+        wantsReply,
+      })
+    }
+    this.#scheduleNext()
+  }
+
+  /** Tells the peers that this node has left the ring. It needs input until it {@link isFinished}, but no `flush`. */
+  close(): void {
+    this.#isOpen = false
+    this.#announce({ ...this.#self, weight: 0, claims: new Map() })
+    this.flush([]) // the node may be closing
+  }
+
+  onMemberJoined(id: PeerId): void {
+    this.#add(id)
+    this.#review()
+  }
+
+  onMemberGone(id: PeerId): void {
+    const peer = this.#peers.get(id)
+    if (peer === undefined) return
+    this.#setCandidate(peer, undefined)
+    this.#awaitSuccessors(peer, [])
+    this.#peers.delete(id)
+    this.#byInstance.delete(peer.instance)
+    this.#review()
+  }
+
+  onStatus(from: PeerId, status: RingStatus): void {
+    const peer = this.#peers.get(from)
+    const now = this.#context.env.now()
+    if (peer === undefined || !(status.weight >= 0 && status.weight <= MAX_WEIGHT)) return
+    if (status.version < peer.version && now - peer.versionAt < REORDER_MS) return
+    const held = new Set(status.held.filter((shard) => !this.serves(shard))) // service is never interrupted for a peer
+    const isNew = status.version !== peer.version || status.isOpen !== (peer.candidate !== undefined)
+    if (isNew || held.size < peer.held.size) Object.assign(peer, NOT_WAITING) // progress restarts the timeout
+    peer.isReplyDue ||= status.wantsReply || (isNew && (status.isOpen || peer.candidate !== undefined))
+    peer.seen = status.seen
+    for (const instance of status.left) this.#context.gone.set(instance, true)
+    if (!status.isOpen) this.#awaitSuccessors(peer, status.members)
+    peer.missing = status.isOpen ? status.members : status.members.filter(({ version }) => version === 0)
+    peer.held = held
+    if (isNew) {
+      peer.version = status.version
+      peer.versionAt = now
+      this.#setCandidate(peer, status.isOpen ? this.#candidateOf(from, status) : undefined)
+      this.unclaim((shard) => !this.isOwner(shard))
+    }
+    this.#review()
+  }
+
+  onTimer(): void {
+    const { env } = this.#context
+    this.#timerAt = Number.POSITIVE_INFINITY
+    const late = [...this.#peers.values()].filter(({ deadline, isOverdue }) => !isOverdue && deadline <= env.now())
+    const lateSuccessors = [...this.#successors].filter(([, { deadline }]) => deadline <= env.now())
+    for (const [peer] of lateSuccessors) {
+      env.emit({ type: 'timeout', ring: this.ring, peer })
+      this.#successors.delete(peer)
+    }
+    for (const peer of late) peer.isOverdue = true
+    if (late.length > 0) env.emit({ type: 'overdue', ring: this.ring })
+    if (lateSuccessors.length > 0) this.#review()
+    if (this.#isOpen) env.emit({ type: 'flush-due', ring: this.ring })
+    else this.flush([])
+  }
+
+  #awaitSuccessors(peer: Peer, listed: readonly MemberVersion[]): void {
+    const missing = [...peer.missing, ...listed].filter((member) => member.version > 0 && !this.#knows(member))
+    const deadline = this.#context.env.now() + this.#timeoutMs
+    peer.missing = []
+    if (missing.length > 0) this.#successors.set(peer.id, { missing, deadline })
+  }
+
+  #add(id: PeerId): void {
+    const peer = new Peer(id, this.#context.peers.instanceOf(id) ?? 0)
+    this.#peers.set(id, peer)
+    this.#byInstance.set(peer.instance, peer)
+  }
+
+  #candidateOf(id: PeerId, { weight, claims }: RingStatus): Candidate {
+    const { peers } = this.#context
+    const generations = new Map(claims.map(({ shard, generation }) => [shard, Math.min(generation, MAX_GENERATION)]))
+    return candidate(peers.nameOf(id) ?? '', weight, peers.locationOf(id).zone, generations)
+  }
+
+  #setCandidate(peer: Peer, next: Candidate | undefined): void {
+    if ((peer.candidate?.weight ?? 0) > 0 || (next?.weight ?? 0) > 0) this.#onPlacementChange()
+    if (next !== undefined && next.weight > 0) this.#history?.rivals.push(next)
+    if ((this.#history?.rivals.length ?? 0) > this.#peers.size + MAX_HISTORY) this.#history = undefined
+    peer.candidate = next
+  }
+
+  #announce(self: Candidate, isReset = false): void {
+    this.#self = self
+    this.#version = this.#context.nextVersion()
+    if (isReset) this.#firstVersion = this.#version
+    this.#history?.own.push(self)
+    this.#onPlacementChange()
+    for (const peer of this.#peers.values()) Object.assign(peer, { pollAt: 0, pollMs: MIN_POLL_MS })
+    this.#review()
+  }
+
+  #onPlacementChange(): void {
+    this.#placement = undefined
+    this.scheduleFlush(0)
+  }
+
+  #rivals(): Candidate[] {
+    return [...this.#peers.values()].flatMap((peer) => peer.candidate ?? [])
+  }
+
+  /** Works out which peers this node is waiting for. */
+  #review(): void {
+    const { env } = this.#context
+    const holders: Peer[] = []
+    for (const [id, successors] of this.#successors) {
+      successors.missing = successors.missing.filter((member) => !this.#knows(member))
+      if (successors.missing.length === 0) this.#successors.delete(id)
+    }
+    const isExclusive = this.#lease === undefined || (this.#lease.knowsAllHolders && this.isInTerm)
+    this.#isConfirmed = this.#hasJoined && this.#successors.size === 0 && (isExclusive || this.#self.weight === 0)
+    for (const peer of this.#peers.values()) {
+      if (peer.missing.length > 0) peer.missing = peer.missing.filter((member) => !this.#knows(member))
+      const oldest = peer.candidate === undefined ? this.#firstVersion : this.#version
+      const hasConfirmed = peer.seen >= oldest && peer.seen <= this.#version && peer.missing.length === 0
+      const isHolder = this.#ownsAny(peer.held)
+      if (isHolder) holders.push(peer)
+      if (!hasConfirmed) this.#isConfirmed = false
+      if (hasConfirmed && !isHolder)
+        Object.assign(peer, NOT_WAITING, { pollAt: Number.POSITIVE_INFINITY, pollMs: MIN_POLL_MS })
+      else {
+        peer.deadline = Math.min(peer.deadline, env.now() + this.#timeoutMs)
+        peer.pollAt = Math.min(peer.pollAt, env.now() + peer.pollMs)
+      }
+    }
+    this.#holders = holders
+    if (this.#isConfirmed)
+      this.#history = { own: [this.#self], rivals: this.#rivals(), held: holders.map(({ held }) => held) }
+    this.#scheduleNext()
+    env.emit({ type: 'progress', ring: this.ring })
+  }
+
+  #knows({ instance, version }: MemberVersion): boolean {
+    const peer = this.#byInstance.get(instance)
+    return peer === undefined ? this.#context.gone.has(instance) : peer.version >= version
+  }
+
+  #ownsAny(shards: ReadonlySet<number>): boolean {
+    for (const shard of shards) if (this.isOwner(shard)) return true
+    return false
+  }
+
+  #scheduleNext(): void {
+    this.scheduleFlush(this.#nextEventAt() - this.#context.env.now())
+  }
+
+  #nextEventAt(): number {
+    let at = Number.POSITIVE_INFINITY
+    for (const peer of this.#peers.values())
+      at = Math.min(at, peer.isReplyDue ? 0 : peer.pollAt, peer.isOverdue ? at : peer.deadline)
+    for (const { deadline } of this.#successors.values()) at = Math.min(at, deadline)
+    return at
+  }
+
+  #send(peer: Peer, status: RingStatus): void {
+    this.#context.env.send(peer.id, status, 'connection')
+  }
+}
+
+/** Returns the status of a member that does not have a ring open. */
+export function closedStatus(ring: string, version: number, seen: number): RingStatus {
+  const nothing = { weight: 0, claims: [], held: [], members: [], left: [], wantsReply: false }
+  return { tag: RING_TAGS.status, ring, isOpen: false, version, seen, ...nothing }
+}

@@ -1,0 +1,93 @@
+import type { PeerId } from '../../../core/env.ts'
+import { FLAG, FLOAT, list, record, TEXT, UINT } from '../../../core/fields.ts'
+import type { Protocol } from '../../../core/protocol.ts'
+import { SHARD_COUNT } from './placement.ts'
+
+/** The highest weight of a member. */
+export const MAX_WEIGHT = 1_000_000
+/** The maximum number of shards that can be moved to one member. */
+export const MAX_CLAIMS = 1024
+/** The number of departed instances that a status lists. */
+export const MAX_LEFT = 32
+const MAX_MEMBERS = 65_535
+
+/** The tags of the ring messages. */
+export const RING_TAGS = { status: 0, load: 1 } as const
+
+/** The version of one member's weight and claims. */
+export interface MemberVersion {
+  readonly instance: number
+  readonly version: number
+}
+
+/**
+ * One member's complete status in a ring. It replaces the previous status.
+ *
+ * It is a promise: the sender serves no shard on which the receiver, as of version `seen`, outranks it, and has nothing
+ * left to hand over for such a shard unless the shard is listed in `held`.
+ */
+export interface RingStatus {
+  readonly tag: typeof RING_TAGS.status
+  readonly ring: string
+  readonly isOpen: boolean
+  /** Increases when the sender opens a ring, or changes its weight or claims. */
+  readonly version: number
+  readonly weight: number
+  readonly claims: readonly { readonly shard: number; readonly generation: number }[]
+  /** The receiver's version, as the sender knows it. 0 until the sender has joined its cluster. */
+  readonly seen: number
+  readonly held: readonly number[]
+  /** The other members of the ring that the sender knows, and may have handed keys to. Those that have yet to answer have version 0. */
+  readonly members: readonly MemberVersion[]
+  /** The instances that the sender has most recently seen leave. The receiver may never hear of them otherwise. */
+  readonly left: readonly number[]
+  readonly wantsReply: boolean
+}
+
+/** The sender's load, in requests per second. */
+export interface RingLoad {
+  readonly tag: typeof RING_TAGS.load
+  readonly ring: string
+  readonly load: number
+}
+
+/** A message of the ring protocol. */
+export type RingMessage = RingStatus | RingLoad
+
+/** The events of the ring layer. */
+export type RingEvent = { readonly ring: string } /** The set of shards that this node serves may have changed. */ & (
+  | { readonly type: 'progress' }
+  /** The ring has messages to send: call its `flush`. */
+  | { readonly type: 'flush-due' }
+  /** A live peer has made no progress for the timeout. This node keeps waiting for it. */
+  | { readonly type: 'overdue' }
+  /** This node has stopped waiting to hear of a member that only a departed peer had listed. */
+  | { readonly type: 'timeout'; readonly peer: PeerId }
+  | { readonly type: 'load'; readonly member: string; readonly load: number }
+)
+
+/** The exchange of weights, claims and handoff progress between the members of rings. */
+export const RING_PROTOCOL: Protocol<RingMessage, RingEvent> = {
+  name: 'ring',
+  id: 37,
+  bypassesQuarantine: true,
+  version: 2,
+  tags: RING_TAGS,
+  codecs: {
+    [RING_TAGS.status]: record({
+      ring: TEXT,
+      isOpen: FLAG,
+      version: UINT,
+      weight: FLOAT,
+      claims: list(record({ shard: UINT, generation: UINT }), MAX_CLAIMS),
+      seen: UINT,
+      held: list(UINT, SHARD_COUNT),
+      members: list(record({ instance: UINT, version: UINT }), MAX_MEMBERS),
+      left: list(UINT, MAX_LEFT),
+      wantsReply: FLAG,
+    }),
+    [RING_TAGS.load]: record({ ring: TEXT, load: FLOAT }),
+  },
+  maxMessageBytes: 1024 * 1024,
+  trafficClass: () => 'control',
+}

@@ -1,0 +1,91 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import type { Env, PeerId } from '../../../core/env.ts'
+import type { LagEvent } from '../../../core/event.ts'
+import type { Layer } from '../../../core/layer.ts'
+import type { MemberGoneEvent, MemberJoinedEvent, QuorumLease } from '../../../core/ports.ts'
+import { closedStatus, Ownership, type RingContext, type RingPeers } from './ownership.ts'
+import { MAX_LEFT, RING_TAGS, type RingEvent, type RingMessage } from './protocol.ts'
+
+const MAX_GONE_INSTANCES = 1024
+
+/** Runs the {@link Ownership} of each ring until its peers know that it has closed, and answers for all other rings. */
+export class RingLayer implements Layer<RingMessage> {
+  readonly eventTypes: readonly string[] = ['member-joined', 'member-gone', 'lag']
+  readonly #context: RingContext
+  readonly #maxPauseMs: number
+  readonly #byName = new Map<string, Ownership>()
+  readonly #byTimerKey = new Map<number, Ownership>()
+  readonly #instances = new Map<PeerId, number>()
+  #version = 1
+  #lastTimerKey = 0
+
+  /** @param maxPauseMs - After a longer pause, peers may have declared this node failed. */
+  constructor(env: Env<RingMessage, RingEvent>, peers: RingPeers, self: string, maxPauseMs: number) {
+    const [gone, left] = [new BoundedMap<number, true>(MAX_GONE_INSTANCES), new BoundedMap<number, true>(MAX_LEFT)]
+    this.#context = { env, peers, self, gone, left, nextVersion: () => ++this.#version }
+    this.#maxPauseMs = maxPauseMs
+  }
+
+  /** @param timeoutMs - After how long without progress the wait for a peer is reported. */
+  open(name: string, weight: number, timeoutMs: number, lease?: QuorumLease): Ownership {
+    this.#forget(name)
+    const ownership = new Ownership(this.#context, name, ++this.#lastTimerKey, weight, timeoutMs, lease)
+    this.#byName.set(name, ownership)
+    this.#byTimerKey.set(this.#lastTimerKey, ownership)
+    return ownership
+  }
+
+  close(name: string): void {
+    this.#byName.get(name)?.close()
+  }
+
+  /** Reports this node's load in a ring to a member. */
+  sendLoad(ring: string, member: string, load: number): void {
+    const peer = this.#context.peers.peerOf(member)
+    if (peer !== undefined) this.#context.env.send(peer, { tag: RING_TAGS.load, ring, load }, 'connection')
+  }
+
+  start(): void {}
+
+  onMessage(from: PeerId, message: RingMessage): void {
+    const { env, peers } = this.#context
+    const { ring } = message
+    const ownership = this.#byName.get(ring)
+    if (message.tag === RING_TAGS.load) {
+      const { load } = message
+      if (load >= 0 && Number.isFinite(load)) env.emit({ type: 'load', ring, member: peers.nameOf(from) ?? '', load })
+    } else if (ownership !== undefined) ownership.onStatus(from, message)
+    else if (message.isOpen || message.wantsReply)
+      env.send(from, closedStatus(ring, this.#version, message.version), 'connection')
+  }
+
+  onTimer(_kind: number, key: number): void {
+    const ownership = this.#byTimerKey.get(key)
+    ownership?.onTimer()
+    if (ownership?.isFinished === true) this.#forget(ownership.ring)
+  }
+
+  onEvent(event: MemberJoinedEvent | MemberGoneEvent | LagEvent): void {
+    const { peers, gone, left } = this.#context
+    if (event.type === 'member-joined') {
+      const instance = peers.instanceOf(event.member.peer) ?? 0
+      this.#instances.set(event.member.peer, instance)
+      left.delete(instance)
+    } else if (event.type === 'member-gone') {
+      const instance = this.#instances.get(event.member.peer) ?? 0
+      this.#instances.delete(event.member.peer)
+      gone.set(instance, true)
+      if (event.member.state === 'left') left.set(instance, true)
+    }
+    for (const ownership of this.#byName.values()) {
+      if (event.type === 'member-joined') ownership.onMemberJoined(event.member.peer)
+      else if (event.type === 'member-gone') ownership.onMemberGone(event.member.peer)
+      else if (event.ms >= this.#maxPauseMs) ownership.reset()
+    }
+  }
+
+  #forget(name: string): void {
+    this.#byName.delete(name)
+    for (const [key, { ring }] of this.#byTimerKey) if (ring === name) this.#byTimerKey.delete(key)
+  }
+}

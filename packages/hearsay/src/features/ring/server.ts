@@ -1,0 +1,182 @@
+import type { ByteReader } from '../../base/encoding/byte-reader.ts'
+import { HearsayError } from '../../base/errors.ts'
+import { encodeUtf8 } from '../../base/utf8.ts'
+import { Waiters, type WaitOptions } from '../../plugin-api/waiters.ts'
+import type { RequestContext } from '../rpc/index.ts'
+import type { RingContext } from './context.ts'
+import type { HandoffSender } from './handoff-sender.ts'
+import { isThenable } from './handoff.ts'
+import type { Hold, Holds } from './holds.ts'
+import { shardOf } from './protocol/placement.ts'
+import { decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
+
+/** How often the new owner asks to borrow a key for a request that may be part of a deadlock. See `Loans`. */
+const BORROW_INTERVAL_MS = 50
+
+/** The old owner of a key, which admits a request while it waits for its handlers. */
+interface Lender {
+  readonly lender: string
+}
+
+/** The requests that wait for one key, and would accept a loan. */
+interface Borrowers {
+  count: number
+  loan?: Lender | undefined
+}
+
+type Admission = Hold | Lender | 'moved' | 'busy' | undefined
+
+/** The context of a ring's handler. Its signal also fires if the key is evicted, and is created only if it is read. */
+class HandlerContext implements RequestContext {
+  readonly from: string
+  readonly #call: RequestContext
+  #controller: AbortController | undefined
+
+  constructor(call: RequestContext) {
+    this.from = call.from
+    this.#call = call
+  }
+
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      const { signal } = this.#call
+      this.#controller = new AbortController()
+      if (signal.aborted) this.abort(signal.reason)
+      else signal.addEventListener('abort', () => this.abort(signal.reason), { once: true })
+    }
+    return this.#controller.signal
+  }
+
+  abort(reason: unknown): void {
+    ;(this.#controller ??= new AbortController()).abort(reason)
+  }
+}
+
+/** The owner's side of a ring: admits work on a key once the key has arrived, and redirects work on other keys. */
+export class RingServer {
+  /** The work that waits for a handoff. */
+  readonly waiters: Waiters
+  readonly #ring: RingContext
+  readonly #borrowers = new Map<string, Borrowers>()
+  readonly #holds: Holds
+  readonly #sender: HandoffSender
+  readonly #onServe: (shard: number) => void
+
+  constructor(ring: RingContext, holds: Holds, sender: HandoffSender, onServe: (shard: number) => void) {
+    this.waiters = new Waiters(ring.host)
+    this.#ring = ring
+    this.#holds = holds
+    this.#sender = sender
+    this.#onServe = onServe
+  }
+
+  serves(key: string, shard: number = shardOf(key)): boolean {
+    return this.#ring.ownership.serves(shard) && !this.#sender.isSending(key) && !this.#ring.hooks.isWriting(key)
+  }
+
+  /**
+   * Holds a key. Returns a promise only if the key has not arrived yet; that resolves with `undefined` on timeout.
+   * @param borrowAfterMs - Allows a loan of the key: at once from this node, and after this wait from another.
+   */
+  admit(key: string, limits: WaitOptions, borrowAfterMs?: number): Admission | Promise<Admission> {
+    const { host, ownership, counters, settings } = this.#ring
+    host.reportLag()
+    const shard = shardOf(key)
+    const tryToHold = (): Hold | 'moved' | undefined => {
+      if (!this.serves(key, shard)) return ownership.isOwner(shard) ? undefined : 'moved'
+      counters.served++
+      this.#onServe(shard)
+      return this.#holds.add(key)
+    }
+    const hold = tryToHold()
+    if (hold === 'moved' && borrowAfterMs !== undefined) return this.#sender.lend(key) ?? hold
+    if (hold !== undefined || this.waiters.size >= settings.maxWaiting) return hold ?? 'busy'
+    if (borrowAfterMs === undefined || borrowAfterMs === Number.POSITIVE_INFINITY)
+      return this.waiters.wait(tryToHold, limits)
+    const borrowAt = host.now() + borrowAfterMs
+    const borrowers = this.#borrowers.get(key) ?? { count: 0 }
+    borrowers.count++
+    if (!this.#borrowers.has(key)) void this.#borrow(key, borrowers)
+    return this.waiters
+      .wait(() => tryToHold() ?? (host.now() >= borrowAt && borrowers.loan), limits)
+      .finally(() => borrowers.count--)
+  }
+
+  /** Handles a call of `METHODS.borrow`. */
+  onBorrow(reader: ByteReader): Uint8Array {
+    const key = reader.text('a key')
+    return this.#holds.has(key) ? Uint8Array.of(Number(this.#sender.loans.ask(key))) : new Uint8Array(0)
+  }
+
+  /** Keeps asking the old owner to lend a key, as long as requests wait for it here, and handlers use it there. */
+  async #borrow(key: string, borrowers: Borrowers): Promise<void> {
+    const { host, ownership, settings, call } = this.#ring
+    const writer = writerFor(settings.name)
+    writer.text(key)
+    const payload = writer.toBytes()
+    this.#borrowers.set(key, borrowers)
+    for (let idleOn: string | undefined; borrowers.count > 0; ) {
+      await new Promise<void>((resolve) => host.schedule(BORROW_INTERVAL_MS, resolve))
+      const lender = ownership.holderOf(shardOf(key))
+      if (lender === undefined || lender === idleOn) continue
+      const answer = await call(lender, METHODS.borrow, payload, { timeoutMs: 1000 }).catch(() => undefined)
+      if (answer?.length === 0) idleOn = lender
+      if (answer?.[0] !== 1) continue
+      borrowers.loan = { lender }
+      this.waiters.notify()
+      borrowers.loan = undefined
+    }
+    this.#borrowers.delete(key)
+  }
+
+  /** Handles a call of `METHODS.request` or `METHODS.nested`. */
+  async handle(reader: ByteReader, call: RequestContext, isNested: boolean): Promise<Uint8Array> {
+    const { settings, ownership } = this.#ring
+    const key = reader.text('a key')
+    const request = decode(settings.codec, reader.bytes('a request'))
+    let hold: Admission
+    const admission = this.admit(key, call, isNested ? 0 : Number.POSITIVE_INFINITY)
+    if (isThenable(admission)) hold = await admission.catch(() => undefined)
+    else hold = admission
+    if (hold === 'busy') return reply(REPLIES.busy)
+    if (typeof hold !== 'object')
+      return reply(REPLIES.moved, encodeUtf8(ownership.placement.owner(shardOf(key))?.name ?? ''))
+    if ('lender' in hold) return reply(REPLIES.lent, encodeUtf8(hold.lender))
+    try {
+      if (settings.handle === undefined) return reply(REPLIES.noHandler)
+      const context = new HandlerContext(call)
+      const { term } = ownership
+      const result = settings.handle(key, request, context)
+      const response = isThenable(result) ? await untilEvicted(result, hold, context) : result
+      if (ownership.term !== term) throw leaseLost(settings.name)
+      return reply(REPLIES.served, encode(settings.codec, response, 'response'))
+    } finally {
+      hold.release()
+    }
+  }
+}
+
+/** Returns the error for work that has outlasted the node's lease. */
+export function leaseLost(ring: string): HearsayError {
+  const problem = 'a majority of the voters did not renew its lease, because of a partition or a pause'
+  return new HearsayError('ERR_NO_QUORUM', `the owner stopped serving ring "${ring}" during this work: ${problem}`)
+}
+
+/** Returns the reply to a request. */
+export function reply(kind: number, body: Uint8Array = new Uint8Array(0)): Uint8Array {
+  const bytes = new Uint8Array(1 + body.length)
+  bytes[0] = kind
+  bytes.set(body, 1)
+  return bytes
+}
+
+/** A handler that loses its key must not report success, because its writes did not move with the key. */
+function untilEvicted(result: PromiseLike<unknown>, hold: Hold, context: HandlerContext): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    hold.onEvict = (error: HearsayError) => {
+      reject(error)
+      context.abort(error)
+    }
+    result.then(resolve, reject)
+  })
+}

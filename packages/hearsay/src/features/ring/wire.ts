@@ -1,0 +1,65 @@
+import { badOption, checkString, HearsayError } from '../../base/errors.ts'
+import { hasLoneSurrogate, utf8Length } from '../../base/utf8.ts'
+import { ByteWriter } from '../../base/encoding/byte-writer.ts'
+import { type Codec, encodeValue } from '../../plugin-api/codec.ts'
+
+const MAX_KEY_BYTES = 1024
+const MAX_VALUE_BYTES = 15 * 1024 * 1024
+
+/** The rpc methods of rings. Each payload starts with the ring's name. */
+export const METHODS = {
+  request: 'hearsay.ring.request',
+  /** A request from a node with running handlers, which may be waiting for it. */
+  nested: 'hearsay.ring.nested',
+  borrow: 'hearsay.ring.borrow',
+  handoff: 'hearsay.ring.handoff',
+  claim: 'hearsay.ring.claim',
+} as const
+
+/** The first byte of the reply to a request. A response follows `served`, and the owner's name follows `moved` and `lent`. */
+export const REPLIES = { served: 0, moved: 1, busy: 2, noHandler: 3, lent: 4 } as const
+
+/** Starts the payload of a call. */
+export function writerFor(ring: string): ByteWriter {
+  const writer = new ByteWriter()
+  writer.text(ring)
+  return writer
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` if the key would not arrive unchanged. */
+export function checkWellFormed(key: string): void {
+  if (hasLoneSurrogate(checkString('a key', key)))
+    throw badOption('the key contains half of a surrogate pair, which UTF-8 cannot encode')
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE` */
+export function checkKey(key: string): void {
+  checkWellFormed(key)
+  if (3 * key.length <= MAX_KEY_BYTES || utf8Length(key) <= MAX_KEY_BYTES) return
+  throw new HearsayError('ERR_TOO_LARGE', `a key has ${utf8Length(key)} bytes, but the limit is ${MAX_KEY_BYTES}`)
+}
+
+/**
+ * Encodes a request, response or state. The first byte says whether there is a value, so `undefined` needs no codec.
+ * @throws {HearsayError} `ERR_TOO_LARGE`, or the codec's error.
+ */
+export function encode(codec: Codec<unknown>, value: unknown, kind: 'request' | 'response' | 'state'): Uint8Array {
+  if (value === undefined) return Uint8Array.of(0)
+  const body = encodeValue(codec, value)
+  if (body.length > MAX_VALUE_BYTES)
+    throw new HearsayError('ERR_TOO_LARGE', `the ${kind} has ${body.length} bytes, but the limit is ${MAX_VALUE_BYTES}`)
+  const bytes = new Uint8Array(1 + body.length)
+  bytes[0] = 1
+  bytes.set(body, 1)
+  return bytes
+}
+
+/** Reverses {@link encode}. @throws {HearsayError} `ERR_UNDECODABLE` */
+export function decode(codec: Codec<unknown>, bytes: Uint8Array): unknown {
+  try {
+    return bytes[0] === 1 ? codec.decode(bytes.subarray(1)) : undefined
+  } catch (cause) {
+    const message = 'a value from another member cannot be decoded: use the same codec on all members of the ring'
+    throw new HearsayError('ERR_UNDECODABLE', message, { cause })
+  }
+}

@@ -1,0 +1,119 @@
+import { badOption } from '../../base/errors.ts'
+import { utf8Length } from '../../base/utf8.ts'
+import type { PeerId } from '../../core/env.ts'
+import type { Plugin } from '../../node/plugin.ts'
+import { DrainState } from '../../plugin-api/drain-state.ts'
+import type { RpcApi, RpcStats } from './api.ts'
+import { RpcClient } from './client.ts'
+import { Outbox } from './outbox.ts'
+import { RPC_PROTOCOL, RPC_TAGS, RpcLayer } from './protocol.ts'
+import { RecentResponses } from './recent-responses.ts'
+import { checkedPayload, RpcServer } from './server.ts'
+
+export {
+  RemoteError,
+  type RequestContext,
+  type RequestHandler,
+  type RequestOptions,
+  type RpcApi,
+  type RpcStats,
+} from './api.ts'
+export { checkedPayload, describeError } from './server.ts'
+
+const MEMBER_GONE = 'the member failed, left or restarted'
+
+/**
+ * Requests and responses between members: `node.handle()` and `node.request()`. Every node has this plugin.
+ *
+ * @example
+ * const caller: Plugin<{ ping(member: string): Promise<Uint8Array> }> = {
+ *   name: 'ping',
+ *   setup(context) {
+ *     const { handle, request } = context.use(rpc())
+ *     handle('ping', () => 'pong')
+ *     return { ping: (member) => request(member, 'ping') }
+ *   },
+ * }
+ */
+export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
+  return {
+    name: 'rpc',
+    setup(context) {
+      const { node, membership } = context
+      const mounted = context.mount(RPC_PROTOCOL, (env) => new RpcLayer(env))
+      const outbox = new Outbox(context, mounted)
+      const client = new RpcClient(context, mounted, outbox)
+      const responses = new RecentResponses(context.host, outbox)
+      const server = new RpcServer(
+        node.name,
+        outbox,
+        () => context.countDrop('ERR_OVERLOADED'),
+        (peer, method) => responses.add(peer, method),
+      )
+      const onLost = (peer: PeerId, reason: string): void => {
+        client.onLost(peer, reason, membership.swim.layer.find(context.node.name)?.state === 'left')
+        server.onLost(peer, reason)
+        outbox.clear(peer)
+        responses.delete(peer)
+      }
+
+      mounted.on('received', ({ from, message }) => {
+        if (message.tag === RPC_TAGS.request) {
+          server.onRequest(from, membership.nameOf(from) ?? '', message)
+          // A member's last requests can be read after it has gone. Their responses could reach its successor.
+          if (from !== membership.self && !mounted.peers.includes(from)) onLost(from, MEMBER_GONE)
+        } else if (message.tag === RPC_TAGS.cancel) server.onCancel(from, message.id)
+        else if (message.tag === RPC_TAGS.flush) server.onFlush(from, message.id)
+        else if (message.tag === RPC_TAGS.flushed) responses.onFlushed(from, message.id)
+        else client.onResponse(from, message)
+      })
+      mounted.on('unsent', ({ message, reason }) => {
+        if (message.tag === RPC_TAGS.request) client.onUnsent(message.id, reason)
+      })
+      mounted.on('timeout', ({ id }) => client.onTimeout(id))
+      mounted.on('connection-lost', ({ peer }) => onLost(peer, 'the connection broke'))
+      mounted.on('member-gone', ({ member: { peer } }) =>
+        onLost(peer, membership.isExcluded(peer) ? 'a quarantine separates the member from this node' : MEMBER_GONE),
+      )
+
+      context.hook('leave', ({ signal }) => server.leave(signal)) // before the drain, so that running handlers can still write
+      const state: DrainState = new DrainState(context, async ({ report }) => {
+        await state.until(() => responses.flush() && server.running === 0)
+        for (const name of new Set([...server.runningMethods, ...responses.unconfirmed])) {
+          const message = `requests for "${name}" were unfinished when the leave timed out: their callers get ERR_MEMBER_LOST`
+          report({ kind: 'request', name, reason: 'timeout', isOnDisk: false, message })
+        }
+      })
+      context.hook('close', () => {
+        client.close()
+        server.close()
+      })
+      context.stats(() => {
+        const { requests, failed, pending } = client
+        return { rpc: { requests, failed, pending, handled: server.handled, running: server.running } }
+      })
+
+      return {
+        handle(method, handler) {
+          context.assertOpen()
+          return server.handle(checkMethod(method), handler)
+        },
+        async request(member, method, payload = '', options = {}) {
+          context.assertOpen()
+          return client.request(nameOf(member), checkMethod(method), checkedPayload(payload, 'request'), options)
+        },
+      }
+    },
+  }
+}
+
+function nameOf(member: unknown): string {
+  const name: unknown = typeof member === 'object' ? Reflect.get(member ?? {}, 'name') : member
+  if (typeof name === 'string') return name
+  throw badOption('the first argument of request() must be a member or its name')
+}
+
+function checkMethod(method: unknown): string {
+  if (typeof method === 'string' && method !== '' && utf8Length(method) <= 128) return method
+  throw badOption('a method name must be a string of 1 to 128 bytes')
+}

@@ -1,0 +1,137 @@
+import { badOption, checkString, HearsayError } from '../../base/errors.ts'
+import { checkOptionTypes } from '../../node/option-types.ts'
+import { MAX_WITNESSED_TIME } from '../../base/lamport-clock.ts'
+import { utf8Length } from '../../base/utf8.ts'
+import { coordinateCodec } from '../../codec/index.ts'
+import { copyPayload } from '../../plugin-api/payload.ts'
+import type { Plugin, PluginContext } from '../../node/plugin.ts'
+import { type CoordinateRejectedEvent, Coordinates } from '../../membership/coordinates/coordinates.ts'
+import { SERF_TAGS, type UserEvent } from '../../membership/serf/messages.ts'
+import { MAX_NAME_BYTES } from '../../membership/swim/limits.ts'
+import { deliveryLog } from './delivery-log.ts'
+import { EventSender } from './event-sender.ts'
+import { NameConflicts } from './name-conflicts.ts'
+import { queryEngine } from './query-engine.ts'
+import type { RemoveOptions, SendOptions, SendResult, SerfApi, SerfPluginEvent, SerfStats } from './serf-api.ts'
+
+export type * from './query-api.ts'
+export type * from './serf-api.ts'
+export { deliveryLog } from './delivery-log.ts'
+export { QueryEngine, queryEngine } from './query-engine.ts'
+export { validateQueryOptions } from './query-options.ts'
+export { RunningQuery } from './running-query.ts'
+
+/**
+ * The default plugin for Serf's user events, queries, member removal, network coordinates and name conflict resolution.
+ * The `serf` option of `createNode()` configures it.
+ *
+ * @example
+ * function setup(context: PluginContext): void {
+ *   const events = context.use(serf())
+ *   context.hook('leave', () => void events.sendEvent('stopping'))
+ * }
+ */
+export function serf(): Plugin<SerfApi, SerfPluginEvent, SerfStats> {
+  return { name: 'serf', setup }
+}
+
+function setup(context: PluginContext<SerfPluginEvent, SerfStats>): SerfApi {
+  const { node, membership } = context
+  const queries = context.use(queryEngine())
+  const log = context.use(deliveryLog())
+  const coordinates = mountCoordinates(context)
+  const pendingRemovals = new Set<() => void>()
+  const sender = new EventSender(context)
+  new NameConflicts(context, queries).listen()
+  queries.onQuery((query) => context.emit({ type: 'query', query }))
+  membership.serf.on('user-event', ({ name, payload, ltime, coalesce }) => {
+    log.record(ltime, () => context.emit({ type: 'event', event: { name, payload, ltime, coalesce } }))
+  })
+  context.stats(() => ({ coordinateResets: coordinates?.resets ?? 0 }))
+  context.hook('close', () => {
+    for (const finish of pendingRemovals) finish()
+  })
+  return {
+    sendEvent: (name, payload = '', options = {}) => sendEvent(context, sender, name, payload, options),
+    query(name, payload = '', options = {}) {
+      assertSerf(context, 'queries')
+      return queries.send(name, payload, options)
+    },
+    remove: (name, options = {}) => remove(context, pendingRemovals, name, options),
+    coordinate: (name = node.name) => coordinates?.of(checkString('a member name', name)),
+    rtt: (a, b = node.name) => coordinates?.rttMs(checkString('a member name', a), checkString('a member name', b)),
+  }
+}
+
+function mountCoordinates(context: PluginContext): Coordinates | undefined {
+  const { enabled, coordinates } = context.settings.serf
+  if (!enabled || !coordinates) return undefined // plain memberlist acks carry no coordinate
+  const { membership } = context
+  const mounted = context.mountLocal<Coordinates, CoordinateRejectedEvent>(
+    (env) => new Coordinates(env, membership.swim.layer, coordinateCodec),
+    { listensTo: [membership.swim, membership.serf] },
+  )
+  mounted.on('coordinate-rejected', () => context.countDrop('ERR_BAD_COORDINATE'))
+  return mounted.layer
+}
+
+function sendEvent(
+  context: PluginContext,
+  sender: EventSender,
+  name: string,
+  data: string | Uint8Array,
+  options: SendOptions,
+): SendResult {
+  assertSerf(context, 'user events')
+  checkString('an event name', name)
+  checkOptionTypes(options, { coalesce: ['boolean'] })
+  const { membership, settings } = context
+  const { layer } = membership.serf
+  const payload = copyPayload(data)
+  const size = utf8Length(name) + payload.length
+  const largest: UserEvent = { tag: SERF_TAGS.userEvent, ltime: MAX_WITNESSED_TIME, name, payload, coalesce: false }
+  const limit = Math.min(settings.serf.userEventLimit, layer.maxMessageBytes - (layer.sizeOf(largest) - size))
+  if (size > limit) {
+    const advice = 'send a reference to the data instead'
+    throw new HearsayError('ERR_EVENT_TOO_LARGE', `event "${name}" is ${size} bytes, the limit is ${limit}: ${advice}`)
+  }
+  const ltime = sender.send(name, payload, options.coalesce ?? false)
+  return { ltime, recipients: membership.swim.layer.liveCount - 1 }
+}
+
+/** @param pending - Holds a function that ends the wait, for when the node closes. */
+async function remove(
+  context: PluginContext,
+  pending: Set<() => void>,
+  name: string,
+  options: RemoveOptions,
+): Promise<void> {
+  assertSerf(context, 'member removal')
+  checkOptionTypes(options, { prune: ['boolean'], force: ['boolean'] })
+  const { prune = false, force = false } = options
+  const { node, membership } = context
+  const member = node.member(checkString('a member name', name))
+  if (name === '' || utf8Length(name) > MAX_NAME_BYTES) throw badOption(`no member can have the name "${name}"`)
+  if (member === undefined && !force) throw new HearsayError('ERR_NO_SUCH_MEMBER', `unknown member "${name}"`)
+  if (member?.self === true) throw badOption(`cannot remove "${name}", which is this node: leave the cluster instead`)
+  if (!force && member?.status !== 'left' && member?.status !== 'failed') {
+    const advice = 'make it leave, or use force if it hangs'
+    throw new HearsayError('ERR_MEMBER_ALIVE', `"${name}" is ${member?.status}: ${advice}`)
+  }
+  await new Promise<void>((resolve) => {
+    const finish = (): void => {
+      pending.delete(finish)
+      resolve()
+    }
+    pending.add(finish)
+    context.run(() => membership.serf.layer.remove(name, prune, finish))
+  })
+  if (node.isClosed)
+    throw new HearsayError('ERR_CLOSED', `node ${node.name} was closed before the removal was gossiped`)
+}
+
+function assertSerf(context: PluginContext, feature: string): void {
+  context.assertOpen()
+  if (context.settings.dialect === 'serf') return
+  throw new HearsayError('ERR_UNSUPPORTED', `cannot use ${feature} in a plain memberlist cluster: use the serf dialect`)
+}

@@ -1,0 +1,118 @@
+import type { Coordinate } from '../../membership/coordinates/coordinate.ts'
+import type { QueryOptions } from './query-api.ts'
+import type { ReceivedQuery } from './received-query.ts'
+import type { RunningQuery } from './running-query.ts'
+
+/** The Serf features of a node: user events, queries, member removal and network coordinates. */
+export interface SerfApi {
+  /**
+   * Gossips a Serf user event to every member, including this node. Members receive it as `event`.
+   *
+   * Each member delivers the event at most once, also across restarts if it has a `snapshot`.
+   * A member that stays unreachable for more than 512 Lamport times
+   * (`serf.eventBuffer`) misses it without notice. Use `topic()` for ordering, gap detection or larger payloads.
+   *
+   * An event that is sent before the node is ready is delivered locally at once, and to the other members after the
+   * join, with a later Lamport time. `leave()` waits until the node's events have been gossiped.
+   *
+   * @param payload - A string (sent as UTF-8) or bytes.
+   * @throws {HearsayError} `ERR_EVENT_TOO_LARGE` if the name and payload exceed `serf.userEventLimit` (default: 512
+   *   bytes) or do not fit in a packet; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_BUSY` if
+   *   `serf.eventBuffer` events are waiting for the join; `ERR_CLOSED` if the node is leaving or closed.
+   * @example
+   * node.sendEvent('deploy', 'v1.4.2')
+   */
+  sendEvent(name: string, payload?: string | Uint8Array, options?: SendOptions): SendResult
+  /**
+   * Sends a Serf query to all members, including this node, or to those that match the filters in `options`. Members
+   * receive it as `query`.
+   *
+   * @param payload - A string (sent as UTF-8) or bytes.
+   * @returns An async iterator of acks and responses. Its `summary` promise resolves when the query ends.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option or tag expression; `ERR_TOO_LARGE` above 1024 encoded
+   *   bytes; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * for await (const { type, from, payload } of node.query('load')) {
+   *   if (type === 'response') console.log(from, Buffer.from(payload).toString())
+   * }
+   */
+  query(name: string, payload?: string | Uint8Array, options?: QueryOptions): RunningQuery
+  /**
+   * Marks a failed member as left throughout the cluster, so that members stop trying to reconnect to it. This is
+   * Serf's `force-leave`. Resolves once the change has been gossiped.
+   *
+   * @throws {HearsayError} Without `force`, `ERR_NO_SUCH_MEMBER`, or `ERR_MEMBER_ALIVE` for a live member;
+   *   `ERR_BAD_OPTION` for this node's own name; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_CLOSED`.
+   * @example
+   * await node.remove('web-3', { prune: true })
+   */
+  remove(name: string, options?: RemoveOptions): Promise<void>
+  /**
+   * Returns a member's Vivaldi network coordinate (Dabek et al., 2004). The distance between two coordinates estimates
+   * the round-trip time.
+   *
+   * @param name - Default: this node.
+   * @returns Undefined until this node has probed the member (for its own coordinate, any member), or if
+   *   `serf.coordinates` is disabled.
+   * @example
+   * console.log(node.coordinate('db-1')?.vec)
+   */
+  coordinate(name?: string): Coordinate | undefined
+  /**
+   * Estimates the round-trip time between two members from their network coordinates.
+   *
+   * @param b - Default: this node.
+   * @returns Milliseconds, or undefined if either coordinate is unknown.
+   * @example
+   * const rttMs = node.rtt('db-1')
+   */
+  rtt(a: string, b?: string): number | undefined
+}
+
+/** The node events of the `serf` plugin. */
+export type SerfPluginEvent =
+  /** A user event arrived. */
+  | { readonly type: 'event'; readonly event: UserEventDelivery }
+  /** A query arrived. Call `query.respond()` before its deadline, or ignore it. */
+  | { readonly type: 'query'; readonly query: ReceivedQuery }
+
+/** The fields that the `serf` plugin adds to `node.stats()`. */
+export interface SerfStats {
+  /** How many times this node's network coordinate was reset. */
+  readonly coordinateResets: number
+}
+
+/** A user event sent with `node.sendEvent()`. Each member receives it at most once. */
+export interface UserEventDelivery {
+  readonly name: string
+  readonly payload: Uint8Array
+  /** The event's Lamport time, which orders causally related events. */
+  readonly ltime: number
+  /** Whether receivers may drop this event in favor of a later one with the same name. See `coalesce()`. */
+  readonly coalesce: boolean
+}
+
+/** Options for `node.sendEvent()`. */
+export interface SendOptions {
+  /** Whether receivers may drop this event in favor of a later one with the same name. Default: `false`. */
+  readonly coalesce?: boolean
+}
+
+/** The result of `node.sendEvent()`. */
+export interface SendResult {
+  /** The event's Lamport time. */
+  readonly ltime: number
+  /** The number of other live members when the event was sent. Not a confirmation of delivery. */
+  readonly recipients: number
+}
+
+/** Options for `node.remove()`. */
+export interface RemoveOptions {
+  /** Whether to delete the member from every member list. Default: `false`, which lists it as `left` for 24 hours. */
+  readonly prune?: boolean
+  /**
+   * Whether to remove a member that appears alive, or that this node has not seen since it started. If the member
+   * really is alive, it refutes the removal and stays. Default: `false`.
+   */
+  readonly force?: boolean
+}

@@ -1,0 +1,61 @@
+import { RE2JS } from 're2js'
+import type { TagFilter } from '../../membership/serf/messages.ts'
+
+/**
+ * The maximum matching cost per tag character, summed over a query's filters. The limit is needed because expressions
+ * come from the network. RE2 runs in linear time, but it expands counted repetitions: `(a?b?c?){1000}` compiles to
+ * thousands of steps, while typical expressions need about a hundred. A thousand steps were measured at tens of
+ * milliseconds for the longest tag.
+ */
+const MAX_STEPS = 1000
+const REPETITION = /(\)?)\{(\d+)(?:,(\d*))?\}/g
+
+/** Returns whether a node's tags match every filter. Returns `false` for invalid or overly complex expressions. */
+export function matchesTags(tags: Readonly<Record<string, string>>, filters: readonly TagFilter[]): boolean {
+  try {
+    assertWithinStepLimit(filters)
+    return filters.every(({ tag, expression }) => {
+      return matchesExpression(expression, Object.hasOwn(tags, tag) ? (tags[tag] as string) : '')
+    })
+  } catch {
+    return false
+  }
+}
+
+/** Returns whether an expression matches anywhere in a string. Throws if the expression is invalid. */
+export function matchesExpression(expression: string, text: string): boolean {
+  return compileExpression(expression)(text)
+}
+
+/** Compiles an expression to a reusable predicate. Throws if the expression is invalid. */
+export function compileExpression(expression: string): (text: string) => boolean {
+  const compiled = RE2JS.compile(expression)
+  return (text) => compiled.test(text)
+}
+
+/** Returns the steps that the filters take for each character. Throws if they are too expensive to evaluate. */
+export function assertWithinStepLimit(filters: readonly Pick<TagFilter, 'expression'>[]): number {
+  let steps = 0
+  for (const { expression } of filters) {
+    steps += estimateSteps(expression)
+    if (steps > MAX_STEPS)
+      throw new Error(`expressions are limited to ${MAX_STEPS} steps in total: use fewer repetitions`)
+  }
+  return steps
+}
+
+/**
+ * Returns an upper bound on the size of the compiled program, counting repeated characters and groups once per
+ * repetition.
+ */
+function estimateSteps(expression: string): number {
+  let [steps, factor] = [expression.length + 1, 1]
+  if (steps > MAX_STEPS) return steps
+  for (const [, group, min, max] of expression.matchAll(REPETITION)) {
+    const count = Math.max(1, Number(max === undefined || max === '' ? min : max))
+    if (group === '')
+      steps += 2 * count // each optional copy compiles to a branch and a character
+    else factor *= count
+  }
+  return steps * factor
+}

@@ -1,0 +1,87 @@
+import type { EventEmitter } from 'events'
+import type { Member } from '../../node/api.ts'
+import type { RingOptions } from '../ring/index.ts'
+import type { RequestOptions } from '../rpc/index.ts'
+import type { StrongStore } from '../strong-store/index.ts'
+
+/** The method that the singleton plugin adds to a node. */
+export interface SingletonApi {
+  /**
+   * Runs a task on the member that holds a lease in a strong store. The task's signal is aborted before the lease can
+   * expire, unless the process is paused. Pass its `fencingToken` with each write, so that the writes of a paused owner
+   * can be refused.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [singleton()] })
+   * const store = etcdStore({ endpoints: ['http://127.0.0.1:2379'] })
+   * node.singleton('billing', ({ fencingToken }) => console.log(`billing with token ${fencingToken}`), { store })
+   */
+  singleton(name: string, task: SingletonTask<number>, options: StrictSingletonOptions): Singleton
+  /**
+   * Runs a task on one of the members that call this method with the same name. The task stays on its member until that
+   * member leaves or fails, and then starts on another.
+   *
+   * During a partition, each side runs the task, unless you set `requireQuorum`. A paused process can only abort its task
+   * when it resumes.
+   *
+   * @param name - 1 to 100 bytes of UTF-8.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option, or if this node already has the singleton;
+   *   `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [singleton()] })
+   * node.singleton('reports', ({ signal }) => {
+   *   const timer = setInterval(() => console.log('sending reports'), 60_000)
+   *   signal.addEventListener('abort', () => clearInterval(timer))
+   * })
+   */
+  singleton(name: string, task: SingletonTask, options?: SingletonOptions): Singleton
+}
+
+/**
+ * The work of a singleton. It must stop when `signal` aborts. On a graceful change, the next member starts only after the
+ * returned promise has settled.
+ *
+ * A task that returns is not started again while this node remains the owner. A task that throws is restarted after 1
+ * second, doubling up to 30, with the warning `ERR_SINGLETON_FAILED`.
+ *
+ * With the `store` option, `fencingToken` is higher than that of every earlier run on any member. It is the
+ * `createRevision` of the store's key `singleton/NAME`.
+ */
+export type SingletonTask<Token = number | undefined> = (context: {
+  readonly signal: AbortSignal
+  readonly fencingToken: Token
+}) => unknown
+
+/** Options for `node.singleton()`. */
+export interface SingletonOptions extends Pick<RingOptions, 'tags' | 'requireQuorum'> {
+  /** How long to wait for the previous run to finish after its signal was aborted, in milliseconds. Default: 10000. */
+  readonly handoffTimeoutMs?: number | undefined
+}
+
+/** Options for `node.singleton()` in strict mode. All members must use the same store. */
+export interface StrictSingletonOptions extends Pick<SingletonOptions, 'handoffTimeoutMs'> {
+  /** From `etcdStore()`, or the `node.strongStore` of `embeddedStore()`. While it is unavailable, the task does not run. */
+  readonly store: StrongStore
+  /** How long the other members wait for an owner that has died, in milliseconds. At least 1000. Default: 10000. */
+  readonly leaseTtlMs?: number | undefined
+}
+
+/** This node's part in a singleton. */
+export interface Singleton extends EventEmitter<SingletonEvents>, AsyncDisposable {
+  readonly name: string
+  /** Whether the task has been started on this node, and its signal has not been aborted. */
+  readonly isRunning: boolean
+  /** Returns the member that runs the task or is about to, as far as this node knows. Undefined if there is none. */
+  owner(): Member | undefined
+  /** Stops the task if it runs here, waits for it for `timeoutMs` (default: `handoffTimeoutMs`), and leaves it to the other members. */
+  close(options?: RequestOptions): Promise<void>
+}
+
+/** The events of a singleton. */
+export interface SingletonEvents {
+  /** The task is about to start on this node. */
+  start: []
+  /** The task's signal was aborted, for this reason. */
+  stop: [reason: Error]
+}

@@ -1,0 +1,81 @@
+import { badOption, checkString } from '../../base/errors.ts'
+import { utf8Length } from '../../base/utf8.ts'
+import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import type { Plugin } from '../../node/plugin.ts'
+import { checkNoOptions } from '../../plugin-api/validation.ts'
+import { ring } from '../ring/index.ts'
+import { checkTtl } from '../strong-store/index.ts'
+import type { SingletonApi, SingletonOptions, SingletonTask, StrictSingletonOptions } from './api.ts'
+import { LeaseElection } from './lease-election.ts'
+import { ringElection } from './ring-election.ts'
+import { SingletonRunner } from './runner.ts'
+
+export type * from './api.ts'
+
+/**
+ * Runs a task on one member of the cluster, and on another when that one leaves or fails. It adds `node.singleton()`, and
+ * installs the ring plugin.
+ *
+ * @example
+ * const node = await createNode({ plugins: [singleton()] })
+ * node.singleton('migrations', () => console.log(`${node.name} runs the migrations`))
+ */
+export function singleton(...none: []): Plugin<SingletonApi> {
+  checkNoOptions('singleton', none, 'node.singleton()')
+  return {
+    name: 'singleton',
+    setup(context) {
+      const rings = context.use(ring())
+      const runners = new Map<string, SingletonRunner>()
+      const strict = new Set<SingletonRunner>()
+      context.hook('drain', async ({ signal }) => {
+        await Promise.allSettled([...strict].map((runner) => runner.close({ signal }))) // a ring drains by itself
+      })
+      context.hook('closing', () => {
+        for (const runner of runners.values()) runner.stop()
+      })
+      return {
+        singleton(name: string, task: SingletonTask<never>, options: SingletonOptions | StrictSingletonOptions = {}) {
+          const length = utf8Length(checkString('a singleton name', name))
+          if (length < 1 || length > 100) throw badOption(`singleton name is ${length} bytes, but must be 1 to 100`)
+          if (typeof task !== 'function') throw badOption(`the task of singleton "${name}" must be a function`)
+          const isStrict = checkOptions(options)
+          if (runners.has(name)) throw badOption(`singleton "${name}" already exists on this node: close it first`)
+          const { handoffTimeoutMs = 10_000 } = options
+          const election = isStrict
+            ? new LeaseElection(context, name, { ...(options as StrictSingletonOptions), handoffTimeoutMs })
+            : ringElection(rings.ring(`singleton:${name}`, { ...options, handoffTimeoutMs }), name, context.node.name)
+          const runner = new SingletonRunner(context, name, election, task as SingletonTask, handoffTimeoutMs, () => {
+            runners.delete(name)
+            strict.delete(runner)
+          })
+          if (isStrict) strict.add(runner)
+          runners.set(name, runner)
+          return runner
+        },
+      }
+    },
+  }
+}
+
+/** Returns whether the options select strict mode. */
+function checkOptions(options: SingletonOptions & Partial<StrictSingletonOptions>): boolean {
+  const number = ['number'] as const
+  checkOptionTypes(options, {
+    tags: ['object'],
+    requireQuorum: ['boolean'],
+    handoffTimeoutMs: number,
+    store: ['object'],
+    leaseTtlMs: number,
+  })
+  const { store, leaseTtlMs, tags, requireQuorum } = options
+  if (!('store' in options || 'leaseTtlMs' in options)) return false
+  // A store that is undefined by mistake must not silently give up the guarantees.
+  if (typeof store?.grantLease !== 'function')
+    throw badOption('a strict singleton needs a "store", such as etcdStore()')
+  if (tags !== undefined || requireQuorum !== undefined)
+    throw badOption('"tags" and "requireQuorum" cannot be combined with "store", which alone decides who runs the task')
+  if (leaseTtlMs !== undefined) checkTtl('leaseTtlMs', leaseTtlMs)
+  checkDelay('handoffTimeoutMs', options.handoffTimeoutMs)
+  return true
+}

@@ -1,0 +1,135 @@
+import { EventEmitter } from 'events'
+import { errorMessage, HearsayError } from '../../base/errors.ts'
+import type { Member } from '../../node/api.ts'
+import { safely } from '../../node/safely.ts'
+import type { Context } from '../../plugin-api/context.ts'
+import { Waiters } from '../../plugin-api/waiters.ts'
+import type { RequestOptions } from '../rpc/index.ts'
+import type { Singleton, SingletonEvents, SingletonTask } from './api.ts'
+import type { Election } from './election.ts'
+
+const MIN_BACKOFF_MS = 1000
+const MAX_BACKOFF_MS = 30_000
+
+/** Runs a task while this node is the winner of an election. */
+export class SingletonRunner extends EventEmitter<SingletonEvents> implements Singleton {
+  readonly name: string
+  readonly #context: Context
+  readonly #election: Election
+  readonly #task: SingletonTask
+  readonly #timeoutMs: number
+  readonly #onStop: () => void
+  readonly #waiters: Waiters
+  #running: AbortController | undefined
+  #isStopped = false
+
+  constructor(
+    context: Context,
+    name: string,
+    election: Election,
+    task: SingletonTask,
+    timeoutMs: number,
+    onStop: () => void,
+  ) {
+    super()
+    this.name = name
+    this.#context = context
+    this.#election = election
+    this.#task = task
+    this.#timeoutMs = timeoutMs
+    this.#onStop = onStop
+    this.#waiters = new Waiters(context.host)
+    election.onChange(() => {
+      if (!election.isOwner)
+        this.#abort(new HearsayError('ERR_ABORTED', `this node no longer owns singleton "${name}"`))
+      else if (this.isRunning) election.reassert?.()
+      this.#waiters.notify()
+    })
+    this.#loop().catch(() => {}) // it ends when the waiters are closed
+  }
+
+  get isRunning(): boolean {
+    this.#context.host.reportLag()
+    return this.#running !== undefined
+  }
+
+  owner(): Member | undefined {
+    return this.#isStopped ? undefined : this.#election.owner()
+  }
+
+  async close(options: RequestOptions = {}): Promise<void> {
+    if (!(await this.#election.close(options)) && !this.#isStopped) this.#warnOfOverlap()
+    this.stop()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  /** Aborts the task for good, without waiting for it. */
+  stop(): void {
+    if (this.#isStopped) return
+    const error = new HearsayError('ERR_CLOSED', `singleton "${this.name}" was closed`)
+    this.#isStopped = true
+    this.#onStop()
+    this.#election.stop?.()
+    this.#waiters.close(error)
+    this.#abort(error)
+  }
+
+  async #loop(): Promise<void> {
+    const { host, warn } = this.#context
+    for (let backoffMs = MIN_BACKOFF_MS; ; ) {
+      await this.#waiters.wait(() => this.#election.isCandidate)
+      const term = await this.#election.claim().catch(() => undefined)
+      if (term === undefined) {
+        await this.#waiters.sleep(10)
+        continue
+      }
+      const startedAt = host.now()
+      const failure = await this.#run(term.fencingToken).finally(() => term.release())
+      if (failure === undefined || host.now() - startedAt > MAX_BACKOFF_MS) backoffMs = MIN_BACKOFF_MS
+      if (failure === undefined) continue
+      const message = `the task of singleton "${this.name}" failed, and restarts in ${backoffMs} ms: ${errorMessage(failure.cause)}`
+      warn({ code: 'ERR_SINGLETON_FAILED', message, peer: `singleton ${this.name}`, cause: failure.cause })
+      await this.#waiters.sleep(backoffMs)
+      backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)
+    }
+  }
+
+  /** Runs the task until its signal is aborted and it has settled. Returns its failure, if that came first. */
+  async #run(fencingToken: number | undefined): Promise<HearsayError | undefined> {
+    if (this.#isStopped || !this.#election.isOwner) return undefined
+    const { signal } = (this.#running = new AbortController())
+    const run: { isSettled: boolean; failure?: HearsayError } = { isSettled: false }
+    safely(() => this.emit('start'))
+    void (async () => {
+      try {
+        if (!signal.aborted) await this.#task({ signal, fencingToken })
+      } catch (cause) {
+        if (!signal.aborted) {
+          run.failure = new HearsayError('ERR_ABORTED', `the task of singleton "${this.name}" failed`, { cause })
+          this.#abort(run.failure)
+        }
+      }
+      run.isSettled = true
+      this.#waiters.notify()
+    })()
+    await this.#waiters.wait(() => signal.aborted)
+    if (!(await this.#waiters.wait(() => run.isSettled, { timeoutMs: this.#timeoutMs }))) this.#warnOfOverlap()
+    return run.failure
+  }
+
+  #warnOfOverlap(): void {
+    const message = `the task of singleton "${this.name}" has not stopped in time after its signal was aborted, and may overlap with the next run`
+    this.#context.warn({ code: 'ERR_HANDOFF_TIMEOUT', message, peer: `singleton ${this.name}` })
+  }
+
+  #abort(reason: HearsayError): void {
+    const running = this.#running
+    if (running === undefined) return
+    this.#running = undefined
+    running.abort(reason)
+    safely(() => this.emit('stop', reason))
+  }
+}

@@ -1,0 +1,41 @@
+import { HearsayError } from '../../base/errors.ts'
+import { readFileChunks, writeFileAtomically } from '../../host/file-chunks.ts'
+import type { FileSystem } from '../../host/file-system.ts'
+import { hasValue } from './protocol/replica/record.ts'
+import { BackupDecoder } from './backup-format.ts'
+
+/**
+ * Writes a backup file atomically. Unless forced, a backup without keys replaces only a file that has none either.
+ *
+ * @param id - Makes the temporary name unique.
+ * @throws {HearsayError} `ERR_EMPTY_BACKUP`, or the errors of `writeFileAtomically`.
+ */
+export function writeBackupFile<R extends { readonly keys: number }>(
+  files: FileSystem,
+  { path, id, force }: { readonly path: string; readonly id: number; readonly force: boolean | undefined },
+  produce: (write: (chunk: Uint8Array) => Promise<void>) => Promise<R>,
+): Promise<R> {
+  return writeFileAtomically(files, path, id, async (write) => {
+    const result = await produce(write)
+    if (result.keys > 0 || force === true || !(await mayHaveKeys(files, path))) return result
+    const advice = 'check that this node is in the right cluster, choose another file, or pass force (--force)'
+    throw new HearsayError('ERR_EMPTY_BACKUP', `the store has no keys, so ${path} was not replaced: ${advice}`)
+  })
+}
+
+/** A file that cannot be decoded counts too, because it may be a damaged backup or have a newer format. */
+async function mayHaveKeys(files: FileSystem, path: string): Promise<boolean> {
+  const chunks = readFileChunks(files, path)
+  const decoder = new BackupDecoder(async () => (await chunks.next()).value as Uint8Array | undefined, path)
+  try {
+    if (((await files.stat(path))?.size ?? 0) === 0) return false
+    await decoder.header()
+    for (let page = await decoder.page(); page !== undefined; page = await decoder.page())
+      if (page.some(hasValue)) return true
+    return false
+  } catch {
+    return true
+  } finally {
+    await chunks.return(undefined)
+  }
+}

@@ -1,0 +1,189 @@
+import { sameBytes } from '../../base/bytes.ts'
+import { badOption, HearsayError } from '../../base/errors.ts'
+import { encodeUtf8 } from '../../base/utf8.ts'
+import type { ByteReader } from '../../base/encoding/byte-reader.ts'
+import { ByteWriter } from '../../base/encoding/byte-writer.ts'
+import { checksumOf, readChecked, withChecksum } from './protocol/replica/checksum.ts'
+import type { EncodedHistory } from './protocol/replica/deletion-history.ts'
+import { isKey } from './protocol/replica/keys.ts'
+import { decodeRecord, type EncodedRecord } from './protocol/replica/record.ts'
+
+/** "Backup files" in docs/reference/wire.md describes the format. */
+const MAGIC = encodeUtf8('hearsay backup\n')
+const FORMAT_VERSION = 1
+const FRAME = { header: 1, records: 2, trailer: 3 } as const
+const LENGTH_BYTES = 4
+/** Far above the largest record that a write may create, because merging concurrent values can enlarge one. */
+const MAX_FRAME_BYTES = 0x10000000
+
+/** The start of a backup. */
+export interface BackupHeader {
+  readonly store: string
+  /** Milliseconds since the Unix epoch. */
+  readonly createdAt: number
+  /** The number of records at the start. Concurrent writes may change it. */
+  readonly expectedRecords: number
+  readonly history: EncodedHistory
+}
+
+/** Encodes a backup as chunks: the header, any number of pages in key order, and the trailer. */
+export class BackupEncoder {
+  /** The checksum of the previous frame, which each frame repeats so that none can be removed or moved. */
+  #previous = 0
+  #records = 0
+
+  header({ store, createdAt, expectedRecords, history }: BackupHeader): Uint8Array {
+    const out = this.#start(FRAME.header)
+    out.integer(FORMAT_VERSION)
+    out.text(store)
+    out.integer(createdAt)
+    out.integer(expectedRecords)
+    out.bytes(history.settled)
+    out.bytes(history.recent)
+    return this.#finish(out, MAGIC)
+  }
+
+  /** @throws {HearsayError} `ERR_TOO_LARGE` */
+  page(records: readonly EncodedRecord[]): Uint8Array {
+    const out = this.#start(FRAME.records)
+    for (const { bytes } of records) out.bytes(bytes)
+    this.#records += records.length
+    return this.#finish(out)
+  }
+
+  trailer(): Uint8Array {
+    const out = this.#start(FRAME.trailer)
+    out.integer(this.#records)
+    return this.#finish(out)
+  }
+
+  #start(kind: number): ByteWriter {
+    const out = new ByteWriter()
+    out.byte(kind)
+    out.integer(this.#previous)
+    return out
+  }
+
+  #finish(out: ByteWriter, prefix: Uint8Array = new Uint8Array(0)): Uint8Array {
+    const frame = withChecksum(out)
+    if (frame.length > MAX_FRAME_BYTES)
+      throw new HearsayError('ERR_TOO_LARGE', `a key has more than ${MAX_FRAME_BYTES} bytes of concurrent values`)
+    const chunk = new Uint8Array(prefix.length + LENGTH_BYTES + frame.length)
+    chunk.set(prefix)
+    new DataView(chunk.buffer).setUint32(prefix.length, frame.length)
+    chunk.set(frame, prefix.length + LENGTH_BYTES)
+    this.#previous = checksumOf(frame)
+    return chunk
+  }
+}
+
+/**
+ * Decodes and verifies a backup from chunks of any size. Call {@link header} once, and then {@link page} until it returns
+ * undefined. Both throw `ERR_CORRUPT` if the backup is damaged or truncated.
+ */
+export class BackupDecoder {
+  /** The checksum of the last frame, which depends on everything before it. */
+  checksum = 0
+  readonly #nextChunk: () => Promise<Uint8Array | undefined>
+  readonly #label: string
+  #chunk: Uint8Array = new Uint8Array(0)
+  #offset = 0
+  #records = 0
+  #lastKey = ''
+
+  /**
+   * @param nextChunk - Resolves to undefined at the end.
+   * @param label - Names the backup in error messages.
+   */
+  constructor(nextChunk: () => Promise<Uint8Array | undefined>, label: string) {
+    this.#nextChunk = nextChunk
+    this.#label = label
+  }
+
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if this is not a backup; `ERR_UNSUPPORTED` if its format is newer. */
+  async header(): Promise<BackupHeader> {
+    const magic = await this.#take(MAGIC.length)
+    if (!sameBytes(magic, MAGIC.subarray(0, magic.length))) throw badOption(`${this.#label} is not a hearsay backup`)
+    return this.#frame((kind, from) => {
+      if (kind !== FRAME.header) from.fail('the header is missing')
+      const version = from.integer('the format version', 1)
+      if (version > FORMAT_VERSION) {
+        const problem = `was written by a newer hearsay (format ${version}, supported format ${FORMAT_VERSION})`
+        throw new HearsayError('ERR_UNSUPPORTED', `${this.#label} ${problem}: upgrade hearsay`)
+      }
+      return {
+        store: from.text('the name'),
+        createdAt: from.integer('the time'),
+        expectedRecords: from.integer('the number of records'),
+        history: { settled: from.bytes('the history'), recent: from.bytes('the history') },
+      }
+    })
+  }
+
+  /** Returns the next records, or undefined once the trailer has been verified. */
+  async page(): Promise<EncodedRecord[] | undefined> {
+    const records = await this.#frame((kind, from) => {
+      if (kind === FRAME.records) return this.#readRecords(from)
+      if (kind !== FRAME.trailer || from.integer('the number of records') !== this.#records) from.fail('bad trailer')
+      return null
+    })
+    if (records !== null) return records
+    if ((await this.#take(1)).length > 0) throw this.#corrupt(`has extra data at byte ${this.#offset - 1}`)
+    return undefined
+  }
+
+  #readRecords(from: ByteReader): EncodedRecord[] {
+    const records: EncodedRecord[] = []
+    while (!from.isAtEnd) {
+      const record = decodeRecord(from.bytes('a record'))
+      if (!isKey(record.key) || record.key <= this.#lastKey) from.fail('a key is invalid or out of order')
+      this.#lastKey = record.key
+      records.push(record)
+    }
+    this.#records += records.length
+    return records
+  }
+
+  async #frame<R>(read: (kind: number, from: ByteReader) => R): Promise<R> {
+    const damaged = `is damaged after byte ${this.#offset}`
+    const length = new DataView((await this.#takeAll(LENGTH_BYTES)).buffer).getUint32(0)
+    if (length > MAX_FRAME_BYTES) throw this.#corrupt(damaged)
+    const frame = await this.#takeAll(length)
+    const result = readChecked(frame, (from) => {
+      const kind = from.byte('the frame type')
+      if (from.integer('a checksum') !== this.checksum) from.fail('a frame is out of order')
+      const value = read(kind, from)
+      from.end()
+      return value
+    })
+    if (result === undefined) throw this.#corrupt(damaged)
+    this.checksum = checksumOf(frame)
+    return result
+  }
+
+  async #takeAll(length: number): Promise<Uint8Array> {
+    const bytes = await this.#take(length)
+    if (bytes.length < length) throw this.#corrupt(`is truncated: it ends after ${this.#offset} bytes`)
+    return bytes
+  }
+
+  /** Returns a copy of the next bytes, which is shorter only at the end. */
+  async #take(length: number): Promise<Uint8Array> {
+    const bytes = new Uint8Array(length)
+    let filled = 0
+    while (filled < length) {
+      const chunk = this.#chunk.length > 0 ? this.#chunk : await this.#nextChunk()
+      if (chunk === undefined) break
+      const part = chunk.subarray(0, length - filled)
+      bytes.set(part, filled)
+      filled += part.length
+      this.#chunk = chunk.subarray(part.length)
+    }
+    this.#offset += filled
+    return bytes.subarray(0, filled)
+  }
+
+  #corrupt(problem: string): HearsayError {
+    return new HearsayError('ERR_CORRUPT', `${this.#label} ${problem}; use another copy`)
+  }
+}

@@ -1,0 +1,83 @@
+import type { Plugin } from '../../node/plugin.ts'
+import type { Codec } from '../../plugin-api/codec.ts'
+import { checkNoOptions } from '../../plugin-api/validation.ts'
+import type { ReplicatedStore } from './replicated-store.ts'
+import type { OpenStoreOptions, StoreInfo } from './store-api.ts'
+import { StoreRegistry } from './store-registry.ts'
+
+export type * from './backup-api.ts'
+export { ReplicatedStore } from './replicated-store.ts'
+export type * from './store-api.ts'
+export { STORE_DEFAULTS, type StoreOptions } from './protocol/replica/options.ts'
+export { MemoryStorage } from './protocol/replica/storage.ts'
+export { assertStoreFormat } from './store-identity.ts'
+export { validateAckOptions } from './validate-options.ts'
+
+/** The methods that {@link store} adds to a node. */
+export interface StoreApi {
+  /**
+   * Opens a store of strings.
+   *
+   * @example
+   * const names = await node.store('names', { codec: 'text' })
+   */
+  store(name: string, options: OpenStoreOptions<string> & { readonly codec: 'text' }): Promise<ReplicatedStore<string>>
+  /**
+   * Opens a store of typed values.
+   *
+   * @example
+   * const users = await node.store<{ name: string }>('users', { codec: 'json' })
+   * await users.set('42', { name: 'Ada' })
+   * console.log(users.get('42')?.value.name)
+   */
+  store<T = unknown>(
+    name: string,
+    options: OpenStoreOptions<T> & { readonly codec: 'json' | 'structured' | Codec<T> },
+  ): Promise<ReplicatedStore<T>>
+  /**
+   * Opens an eventually consistent key-value store. Every node that opens it holds a full replica and accepts writes.
+   * The `durable` option persists the replica across restarts.
+   *
+   * @param name - 1 to 128 bytes of UTF-8.
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BUSY` if the store or its folder is already open; `ERR_CORRUPT`,
+   *   `ERR_UNSUPPORTED` or `ERR_BAD_OPTION` if the folder is damaged, has a newer format or holds something else;
+   *   `ERR_FILE`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {OptionError} If a store setting is invalid.
+   * @example
+   * const config = await node.store('config')
+   * await config.set('log-level', 'debug')
+   * console.log(config.get('log-level')?.text)
+   */
+  store(name: string, options?: OpenStoreOptions): Promise<ReplicatedStore>
+
+  /**
+   * Returns the size and replication status of each store that is open on this node.
+   *
+   * @example
+   * for (const { name, size } of node.stores()) console.log(name, size)
+   */
+  stores(): readonly StoreInfo[]
+}
+
+/**
+ * Adds replicated key-value stores. It is a default plugin.
+ *
+ * @example
+ * import { store } from 'hearsay/plugins'
+ *
+ * function setup(context: PluginContext): void {
+ *   context.hook('start', async () => void (await context.use(store()).store('config')))
+ * }
+ */
+export function store(...none: []): Plugin<StoreApi> {
+  checkNoOptions('store', none, 'node.store(name, options)')
+  return {
+    name: 'store',
+    setup(context) {
+      const registry = new StoreRegistry(context)
+      const open = <T>(name: string, options: OpenStoreOptions<T> = {}): Promise<ReplicatedStore<T>> =>
+        registry.open(name, options)
+      return { store: open, stores: () => registry.info() }
+    },
+  }
+}

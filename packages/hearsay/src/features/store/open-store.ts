@@ -1,0 +1,394 @@
+import { sameBytes } from '../../base/bytes.ts'
+import { badOption, HearsayError } from '../../base/errors.ts'
+import type { ClosableStorage } from '../../host/host.ts'
+import type { UnconfirmedState } from '../../node/leave.ts'
+import { DecodeError } from '../../base/encoding/decode-error.ts'
+import type { ReplicaDifference } from './protocol/replica/comparison.ts'
+import type { StoreEntry, StoreWrite, WriteCallbacks } from './protocol/replica/entry.ts'
+import { StoreError } from './protocol/replica/store-error.ts'
+import type { StoreReplica, StoreReplicaSetup } from './protocol/replica/store-replica.ts'
+import type { HandoverResult } from './protocol/handover.ts'
+import type { MultiplexedStore } from './protocol/multiplexed-store.ts'
+import type { StoreMultiplexer } from './protocol/store-multiplexer.ts'
+import type { PartitionApi } from '../partition/index.ts'
+import { encodeValue } from '../../plugin-api/codec.ts'
+import { type Context, nameOf } from '../../plugin-api/context.ts'
+import { PendingOperations } from '../../plugin-api/pending-operations.ts'
+import { Turn } from '../../plugin-api/turn.ts'
+import { AsyncStorageAdapter } from './async-storage-adapter.ts'
+import type { StoreDifference, StoredEntry, StoredWrite, StoredWriteOptions, WriteAckOptions } from './store-api.ts'
+import { encodedPolicies, storedEntry } from './store-codec.ts'
+import { comparisonInfo } from './store-info.ts'
+import { incompleteFinding, unconfirmedOnDisk, unconfirmedQuarantine, unconfirmedStore } from './store-reports.ts'
+import type { ValidatedStoreOptions } from './validate-options.ts'
+import { allowsWrites, assertMayWrite } from './write-policy.ts'
+
+/** The default of `WriteAckOptions.timeoutMs`. */
+const REPLICATION_TIMEOUT_MS = 30_000
+
+/** The node services that an {@link OpenStore} uses. */
+export interface StoreServices {
+  readonly context: Context
+  readonly multiplexer: StoreMultiplexer
+  readonly detector: PartitionApi
+}
+
+/** An open store of any value type. */
+export type AnyOpenStore = Pick<
+  OpenStore<unknown>,
+  | 'name'
+  | 'subject'
+  | 'missing'
+  | 'multiplexed'
+  | 'mayWrite'
+  | 'isClosed'
+  | 'released'
+  | 'fail'
+  | 'recover'
+  | 'handOver'
+  | 'release'
+>
+
+/** Connects a store's protocol layer to promises, the codec and the node's lifecycle. The public handles share it. */
+export class OpenStore<T> {
+  readonly name: string
+  readonly context: Context
+  readonly multiplexed: MultiplexedStore
+  readonly replica: StoreReplica
+  /** Operations that end when the handle closes. */
+  readonly pending: PendingOperations
+  /** Resolves when the replica is closed and its folder is unlocked. */
+  readonly released: Promise<void>
+  readonly #services: StoreServices
+  readonly #options: ValidatedStoreOptions<T>
+  readonly #storage: ClosableStorage | undefined
+  readonly #adapter: AsyncStorageAdapter | undefined
+  readonly #turn: Turn
+  /** The `reject` functions of writes that are not yet durable. */
+  readonly #unflushed = new Set<(error: HearsayError) => void>()
+  readonly #closeListeners = new Set<() => void>()
+  #resolveReleased: (releasing: Promise<void>) => void = () => {}
+  #failure: HearsayError | undefined
+  #isClosed = false
+  #handover: Promise<UnconfirmedState[]> | undefined
+  /** Ends the handover without a confirmation. */
+  #stopHandover = (): void => {}
+  #releasing: Promise<void> | undefined
+
+  constructor(
+    services: StoreServices,
+    name: string,
+    options: ValidatedStoreOptions<T>,
+    storage: ClosableStorage | undefined,
+    strict: StoreReplicaSetup['strict'],
+  ) {
+    const { context, multiplexer } = services
+    const { host } = context
+    this.#adapter = storage && new AsyncStorageAdapter(storage, context)
+    const setup = {
+      storage: this.#adapter,
+      wallMs: () => host.wallClock(),
+      defer: (action: () => void) => host.afterCallback(() => context.run(action)),
+      conflicts: encodedPolicies(options.codec, options.conflicts),
+      priorities: options.priorities,
+      codec: options.codecName,
+      strict,
+    }
+    this.name = name
+    this.context = context
+    this.#services = services
+    this.#options = options
+    this.#storage = storage
+    this.#turn = new Turn(host, Number.POSITIVE_INFINITY)
+    this.pending = new PendingOperations(host)
+    this.released = new Promise((resolve) => (this.#resolveReleased = resolve))
+    this.multiplexed = context.run(() => multiplexer.open(name, setup, options.settings))
+    this.replica = this.multiplexed.replica
+  }
+
+  /** Whether the handle is closed. The replica may still be handing its records over. */
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  /** Whether the partition policy and the storage allow writes. */
+  get mayWrite(): boolean {
+    const { partition } = this.#services.detector
+    return this.#failure === undefined && this.#handover === undefined && allowsWrites(this.#options.policy, partition)
+  }
+
+  get subject(): string {
+    return `store "${this.name}"`
+  }
+
+  get missing(): readonly string[] {
+    return this.multiplexed.missing
+  }
+
+  get progress(): number {
+    return this.multiplexed.recordsReceived + this.replica.size
+  }
+
+  /** Runs a read. @throws {HearsayError} `ERR_CLOSED`, or the protocol layer's error. */
+  read<R>(action: () => R): R {
+    this.assertOpen()
+    try {
+      return this.context.run(action)
+    } catch (error) {
+      throw translated(error)
+    }
+  }
+
+  /** Converts an entry to its public form. @throws {HearsayError} `ERR_UNDECODABLE` */
+  decode(key: string, entry: StoreEntry): StoredEntry<T> {
+    return storedEntry(this.#options.codec, key, entry, this.replica.comparison?.startedAtMs)
+  }
+
+  /** Decodes entries as they are read. One that the codec rejects is skipped, with a warning. */
+  *decodeAll(entries: Iterable<readonly [string, StoreEntry | undefined]>): Generator<[string, StoredEntry<T>]> {
+    const iterator = entries[Symbol.iterator]()
+    for (;;) {
+      const next = this.read(() => iterator.next())
+      if (next.done === true) return
+      const [key, entry] = next.value
+      const decoded = entry && this.orWarn(() => this.decode(key, entry))
+      if (decoded !== undefined) yield [key, decoded]
+    }
+  }
+
+  /** Runs a read, and turns `ERR_UNDECODABLE` into a warning. */
+  orWarn<R>(action: () => R): R | undefined {
+    try {
+      return action()
+    } catch (error) {
+      if (!(error instanceof HearsayError && error.code === 'ERR_UNDECODABLE')) throw error
+      this.context.warn({ code: error.code, message: `store "${this.name}": ${error.message}`, peer: this.name })
+      return undefined
+    }
+  }
+
+  /** Encodes validated writes, applies them to the replica or one of its sessions, and waits as `options` say. */
+  write(
+    into: Pick<StoreReplica, 'batch'>,
+    writes: readonly StoredWrite<T>[],
+    options?: StoredWriteOptions,
+  ): Promise<void> {
+    const encoded = writes.map(({ key, value, ttlMs, seen }): StoreWrite => {
+      const bytes = value === undefined ? undefined : encodeValue(this.#options.codec, value)
+      return { key, value: bytes && writes.length > 1 ? new Uint8Array(bytes) : bytes, ttlMs, seen }
+    })
+    const maySkip = options?.ifChanged === true && (options.replicas ?? 1) === 1 && into === this.replica
+    // an empty batch still waits until the earlier, equal write is durable
+    const changed = (): StoreWrite[] => (maySkip ? encoded.filter((write) => !this.#isUnchanged(write)) : encoded)
+    return this.commit((callbacks) => into.batch(changed(), callbacks), options)
+  }
+
+  #isUnchanged({ key, value, ttlMs }: StoreWrite): boolean {
+    const entry = ttlMs === undefined ? this.replica.soleEntry(key) : undefined
+    const [only] = entry?.untilMs === Number.POSITIVE_INFINITY ? entry.values : []
+    return only !== undefined && value !== undefined && sameBytes(only, value)
+  }
+
+  /**
+   * Runs a write, and resolves when it is durable here and on the requested number of replicas.
+   * @throws {HearsayError} See `ReplicatedStore.batch`.
+   */
+  async commit(apply: (callbacks: WriteCallbacks) => void, options?: WriteAckOptions): Promise<void> {
+    this.#assertWritable()
+    const { replicas = 1, timeoutMs = REPLICATION_TIMEOUT_MS, signal } = options ?? {}
+    if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'the write was aborted before it was made')
+    if (replicas === 1) await this.#commitLocally(apply)
+    else await this.#commitReplicated(apply, replicas, timeoutMs, signal)
+    this.#turn.count()
+    if (this.#turn.next !== undefined) await this.#turn.next // so that a loop of writes cannot starve the network
+  }
+
+  /** Resolves when the store has synced with a peer, or has found that no peer has it open. */
+  async catchUp(): Promise<void> {
+    if (this.#isClosed) return
+    if (this.#failure !== undefined) throw this.#failure
+    if (!(await new Promise((resolve) => this.context.run(() => this.multiplexed.catchUp(resolve))))) return
+    const { message, advice } = incompleteFinding(this.name)
+    throw new HearsayError('ERR_NOT_CAUGHT_UP', `${message}. ${advice}, or call ready() again to continue without them`)
+  }
+
+  /** @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_FILE` or `ERR_UNAVAILABLE`. */
+  async compare(member: string): Promise<StoreDifference> {
+    if (this.#failure !== undefined) throw this.#failure
+    const { context } = this
+    const peer = context.membership.peerOf(member)
+    if (peer === undefined || peer === context.membership.self) throw badOption(`no other member is named "${member}"`)
+    const found = await new Promise<ReplicaDifference | undefined>((resolve) =>
+      context.run(() => this.replica.compareWith(peer, resolve, { listsKeys: true })),
+    )
+    if (found !== undefined) return { ...comparisonInfo(found, (id) => nameOf(context, id)), keys: found.keys }
+    const message = `member "${member}" did not respond for store "${this.name}": it is unreachable or does not have the store open`
+    throw new HearsayError('ERR_UNAVAILABLE', message)
+  }
+
+  /** Rejects all pending writes and syncs after a storage failure, and new ones until {@link recover} succeeds. */
+  fail(error: Error): void {
+    this.#failure = new HearsayError('ERR_FILE', `store "${this.name}" cannot be written: ${error.message}`, {
+      cause: error,
+    })
+    this.#rejectUnflushed(this.#failure)
+    this.pending.rejectAll(this.#failure)
+    this.context.run(() => this.multiplexed.onStorageFailure())
+    this.#stopHandover()
+  }
+
+  /** Repeats the writes that have failed. The store then accepts writes again. Rejects if the storage still fails. */
+  async recover(): Promise<void> {
+    const failure = this.#failure
+    await this.#storage?.retry?.()
+    if (this.#failure !== failure || this.#releasing !== undefined) return
+    this.#failure = undefined
+    this.context.run(() => this.multiplexed.onStorageRecovery())
+  }
+
+  /** Calls `listener` when the handle closes. Returns a function that removes the listener. */
+  onClose(listener: () => void): () => void {
+    this.#closeListeners.add(listener)
+    return () => void this.#closeListeners.delete(listener)
+  }
+
+  /** Rejects all further calls on the handle, and its pending operations. */
+  closeHandle(): void {
+    this.#isClosed = true
+    for (const listener of [...this.#closeListeners]) listener()
+    this.pending.rejectAll(this.#closedError())
+  }
+
+  /** Refuses further writes, and waits until a peer has confirmed all records, or the signal aborts. */
+  async handOver(signal: AbortSignal): Promise<UnconfirmedState[]> {
+    this.#handover ??= this.#runHandover()
+    const stop = (): void => this.#stopHandover()
+    if (signal.aborted) stop()
+    signal.addEventListener('abort', stop)
+    const unconfirmed = await this.#handover
+    signal.removeEventListener('abort', stop)
+    return unconfirmed
+  }
+
+  /** Closes the replica now. Resolves when all writes are durable. */
+  release(): Promise<void> {
+    if (this.#releasing === undefined) {
+      this.#releasing = this.#release()
+      this.#resolveReleased(this.#releasing.catch(() => {}))
+    }
+    return this.#releasing
+  }
+
+  /** @throws {HearsayError} `ERR_CLOSED` */
+  assertOpen(): void {
+    if (this.#isClosed) throw this.#closedError()
+  }
+
+  #assertWritable(): void {
+    this.assertOpen()
+    if (this.#failure !== undefined) throw this.#failure
+    if (this.#handover !== undefined)
+      throw new HearsayError('ERR_CLOSED', `store "${this.name}" accepts no writes, because the node is leaving`)
+    assertMayWrite(this.name, this.#options.policy, this.#services.detector.partition)
+  }
+
+  /** Returns no promise if the write is durable at once. */
+  #commitLocally(apply: (callbacks: WriteCallbacks) => void, more?: WriteCallbacks): Promise<void> | undefined {
+    let onDurable: (() => void) | undefined
+    const status = { isDurable: false }
+    const callbacks = {
+      replication: more?.replication,
+      onDurable: () => {
+        status.isDurable = true
+        onDurable?.()
+      },
+    }
+    this.read(() => apply(callbacks))
+    if (status.isDurable) return undefined
+    return new Promise((resolve, reject) => {
+      this.#unflushed.add(reject)
+      onDurable = () => {
+        this.#unflushed.delete(reject)
+        resolve()
+      }
+    })
+  }
+
+  async #commitReplicated(
+    apply: (callbacks: WriteCallbacks) => void,
+    replicas: number,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    const cleanup: (() => void)[] = []
+    const write = async (): Promise<void> => {
+      let onReplicated = (): void => {}
+      const replicated = new Promise<boolean>((resolve) => {
+        onReplicated = () => resolve(true)
+        cleanup.push(this.context.host.schedule(timeoutMs, () => resolve(false)))
+      })
+      const onWaiting = (cancel: () => void): void => (cleanup.length > 0 ? void cleanup.push(cancel) : cancel())
+      await this.#commitLocally(apply, { replication: { others: replicas - 1, onWaiting, onReplicated } })
+      if (await replicated) return
+      const peers = `${this.multiplexed.peers.live.length} other nodes are known to have store "${this.name}" open`
+      const outcome = 'the write is committed on this node, and keeps spreading'
+      throw new HearsayError(
+        'ERR_TIMEOUT',
+        `the write did not reach ${replicas} replicas within ${timeoutMs} ms (${peers}); ${outcome}`,
+      )
+    }
+    try {
+      await this.pending.run(write, signal)
+    } finally {
+      for (const cancel of cleanup.splice(0)) cancel()
+    }
+  }
+
+  async #runHandover(): Promise<UnconfirmedState[]> {
+    const { name, replica, multiplexed } = this
+    const isEmpty = replica.size + replica.tombstones === 0
+    const result = await new Promise<HandoverResult | 'timeout'>((resolve) => {
+      this.#stopHandover = () => resolve(multiplexed.peers.live.length === 0 ? 'no-peer' : 'timeout')
+      this.context.run(() => multiplexed.handOver(resolve))
+      const isHopeless = this.#failure !== undefined || this.#releasing !== undefined
+      if (isHopeless || (isEmpty && multiplexed.peers.live.length === 0)) this.#stopHandover()
+    })
+    const isOnDisk = this.#storage !== undefined
+    const unconfirmed: UnconfirmedState[] = []
+    if (result !== 'confirmed' && !isEmpty)
+      unconfirmed.push(result === 'in-memory' ? unconfirmedOnDisk(name) : unconfirmedStore(name, result, isOnDisk))
+    if (replica.quarantineSize > 0) unconfirmed.push(unconfirmedQuarantine(name, replica.quarantineSize, isOnDisk))
+    return unconfirmed
+  }
+
+  async #release(): Promise<void> {
+    this.closeHandle()
+    this.#stopHandover()
+    this.#turn.end()
+    this.context.run(() => this.#services.multiplexer.close(this.multiplexed))
+    this.#adapter?.detach()
+    try {
+      await this.#storage?.close?.()
+    } finally {
+      this.#rejectUnflushed(this.#closedError())
+    }
+  }
+
+  #rejectUnflushed(error: HearsayError): void {
+    for (const reject of this.#unflushed) reject(error)
+    this.#unflushed.clear()
+  }
+
+  #closedError(): HearsayError {
+    return new HearsayError('ERR_CLOSED', `the store "${this.name}" is closed`)
+  }
+}
+
+/** Converts an error of the protocol layer to a HearsayError. */
+function translated(error: unknown): unknown {
+  if (error instanceof StoreError) return new HearsayError(error.code, error.message, { cause: error })
+  if (error instanceof DecodeError)
+    return new HearsayError('ERR_BAD_OPTION', `invalid session token: ${error.message}`, { cause: error })
+  if (error instanceof RangeError) return new HearsayError('ERR_BAD_OPTION', error.message, { cause: error })
+  return error
+}

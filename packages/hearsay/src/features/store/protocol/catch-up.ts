@@ -1,0 +1,120 @@
+import type { PeerId } from '../../../core/env.ts'
+import type { PeerSearch } from '../../../core/ports.ts'
+import type { StoreReplica } from './replica/store-replica.ts'
+import { hasStatus, type StorePeer, type StorePeers } from './store-peers.ts'
+
+/** The interface of a store for a {@link CatchUp} and a `Handover`. */
+export interface SyncHost {
+  readonly replica: StoreReplica
+  readonly peers: StorePeers
+  readonly isCatchingUp: boolean
+  /** The unreachable members that the first sync waits for. */
+  readonly missing: readonly string[]
+  /** Continues the search for peers. Returns it if no further replica is expected among the live members. */
+  finishSearch(): PeerSearch | undefined
+}
+
+/** How many ticks a replica waits for the return of a peer that failed in the middle of a sync: 30 seconds. */
+const MAX_WAITING_TICKS = 120
+/** While members are missing, the replica syncs with the reachable peers at this interval: 10 seconds. */
+const RESYNC_TICKS = 40
+
+/**
+ * Syncs a replica with its peers, in both directions. One peer that has caught up is enough. A peer that is itself
+ * catching up may lack records, so if there is no other kind, the replica syncs with all of them.
+ */
+export class CatchUp {
+  readonly #host: SyncHost
+  readonly #onDone: (wasInterrupted: boolean) => void
+  readonly #synced = new Set<PeerId>()
+  /** The peers whose last sync failed, in the order of their failures. */
+  readonly #failed = new Set<PeerId>()
+  /** The peers that have failed to fetch this replica's records. */
+  readonly #refused = new Set<PeerId>()
+  #state: 'idle' | 'syncing' | 'failed' | 'done' = 'idle'
+  /** The ticks since the last failure. */
+  #ticks = 0
+
+  /** @param onDone - Called with true if records are still missing, because their only holder has failed. */
+  constructor(host: SyncHost, onDone: (wasInterrupted: boolean) => void) {
+    this.#host = host
+    this.#onDone = onDone
+  }
+
+  /** Retries after a failure. Call it regularly. */
+  onTick(): void {
+    if (++this.#ticks % RESYNC_TICKS === 0 && this.#host.missing.length > 0) this.#synced.clear()
+    if (this.#state === 'failed') this.#state = 'idle'
+    this.advance()
+  }
+
+  /** Takes the next step. Call it whenever a peer has appeared, changed its status or gone. */
+  advance(): void {
+    const { replica, peers } = this.#host
+    if (this.#state !== 'idle' || !replica.isLoaded) return
+    const remaining = peers.live.filter(({ id }) => !this.#synced.has(id))
+    const sources = remaining.filter((peer) => hasStatus(peer, 'catchingUp') === false)
+    const [nearest] = sources
+    if (nearest !== undefined) {
+      // Of a region that starts up, one node fetches from another region, and the rest from that node.
+      const waitsForNeighbor = !peers.isNearby(nearest) && !peers.isFirstInRegion(remaining)
+      if (!waitsForNeighbor) this.#sync(this.#pick(sources), true)
+      return
+    }
+    const search = this.#host.finishSearch()
+    if (search === undefined) return
+    if (remaining.length > 0) return this.#sync(this.#pick(remaining), false)
+    const failed = peers.failed.find(({ id }) => !this.#synced.has(id))
+    if (failed !== undefined && this.#host.isCatchingUp) return this.#sync(failed.id, false)
+    // there may be more holders than the replica keeps peers
+    const holder = search.holders.find((id) => !this.#synced.has(id) && !this.#failed.has(id) && !peers.get(id))
+    if (holder !== undefined && peers.add(holder, true) !== undefined) return this.#sync(holder, false)
+    if (this.#host.missing.length > 0) return
+    const wasInterrupted = !replica.isComplete && this.#failed.size > 0
+    if (!wasInterrupted || this.#ticks >= MAX_WAITING_TICKS) this.#finish(wasInterrupted)
+  }
+
+  /** Returns the nearest peer that has not failed, or else the one whose failure is oldest. */
+  #pick(candidates: readonly StorePeer[]): PeerId {
+    const ids = candidates.map(({ id }) => id)
+    return ids.find((id) => !this.#failed.has(id)) ?? ([...this.#failed].find((id) => ids.includes(id)) as PeerId)
+  }
+
+  /**
+   * If this replica has records that the peer lacks, the peer fetches them, and thereby rejects the obsolete ones. If
+   * that fails, the other peers are tried, and then the same peer once more, because it may never accept them.
+   */
+  #sync(peer: PeerId, isEnough: boolean): void {
+    const { replica, peers } = this.#host
+    const onSynced = (): void => {
+      this.#synced.add(peer)
+      this.#state = 'idle'
+      if (isEnough && replica.isComplete) this.#finish(false)
+      else this.advance()
+    }
+    this.#state = 'syncing'
+    replica.compareWith(peer, (difference) => {
+      if (difference === undefined) return this.#onFailed(peer)
+      if (difference.missingRemotely === 0 || peers.failed.some(({ id }) => id === peer)) return onSynced()
+      replica.requestPull(peer, (isStored) => {
+        const known = peers.get(peer)
+        const isStaying = known !== undefined && hasStatus(known, 'leaving') === false
+        if (isStored || (isStaying && this.#refused.has(peer))) return onSynced()
+        this.#refused.add(peer)
+        this.#onFailed(peer)
+      })
+    })
+  }
+
+  #onFailed(peer: PeerId): void {
+    this.#failed.delete(peer)
+    this.#failed.add(peer)
+    this.#state = 'failed'
+    this.#ticks = 0
+  }
+
+  #finish(wasInterrupted: boolean): void {
+    this.#state = 'done'
+    this.#onDone(wasInterrupted)
+  }
+}

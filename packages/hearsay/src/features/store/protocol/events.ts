@@ -1,0 +1,21 @@
+import type { PeerId } from '../../../core/env.ts'
+import type { LayerEvent } from '../../../core/event.ts'
+import type { StoreEvent } from './replica/events.ts'
+
+/** Emitted when a peer has opened a store with other settings. */
+export interface StoreSettingsEvent extends LayerEvent {
+  readonly type: 'store-settings'
+  readonly peer: PeerId
+  /** Describes the settings that differ. */
+  readonly difference: string
+}
+
+/** Emitted when a replica has finished catching up, but is known to lack records. */
+export interface StoreIncompleteEvent extends LayerEvent {
+  readonly type: 'store-incomplete'
+}
+
+/** A store's event, tagged with the store's name. */
+export type StoreMultiplexerEvent = (StoreEvent | StoreSettingsEvent | StoreIncompleteEvent) & {
+  readonly store: string
+}

@@ -1,0 +1,54 @@
+import type { PeerId } from '../../../core/env.ts'
+import type { Message } from '../../../core/message.ts'
+import type { StoreMessage } from './replica/messages.ts'
+
+/** The tags of the store multiplexer messages. They follow the replica's tags, in the same protocol. */
+export const STORES_TAGS = {
+  hello: 10,
+  closed: 11,
+} as const
+
+/** The bits of {@link StoreHeader.status}. */
+export const REPLICA_STATUS = {
+  /** The replica has not synced with a peer since it was opened, so it may lack records. */
+  catchingUp: 1,
+  /** The replica is handing its records over, and takes no responsibility for those of others. */
+  leaving: 2,
+  /** The replica is on disk. */
+  durable: 4,
+  /** The replica's storage has failed. It still takes pushes and serves a first sync, but cannot confirm. */
+  failed: 8,
+} as const
+
+/** The maximum number of peers that a {@link StoreHello} lists. */
+export const MAX_LISTED_PEERS = 64
+
+/** The header that identifies the sending store. */
+export interface StoreHeader {
+  /** A 48-bit hash of the store's name. */
+  readonly store: number
+  /** A sum of {@link REPLICA_STATUS} bits. */
+  readonly status: number
+}
+
+/** A store message with its header. */
+export type Addressed = StoreMessage & StoreHeader
+
+/** Introduces a replica to a peer, or announces a change of its status. */
+export interface StoreHello extends Message, StoreHeader {
+  readonly tag: typeof STORES_TAGS.hello
+  readonly wantsReply: boolean
+  /** The settings that should be equal on all replicas, each as `name=value`. */
+  readonly settings: readonly string[]
+  /** In a reply: other replicas that the sender knows. */
+  readonly peers: readonly PeerId[]
+}
+
+/** The sender does not have this store open. */
+export interface StoreClosed extends Message {
+  readonly tag: typeof STORES_TAGS.closed
+  readonly store: number
+}
+
+/** Any message of the store multiplexer. */
+export type StoreMultiplexerMessage = Addressed | StoreHello | StoreClosed

@@ -1,0 +1,363 @@
+import { sampleItems } from '../../../base/rng.ts'
+import { sha256 } from '../../../base/sha256.ts'
+import { SipHash } from '../../../base/siphash.ts'
+import { hashText } from '../../../base/text-hash.ts'
+import { encodeUtf8 } from '../../../base/utf8.ts'
+import type { Env, PeerId } from '../../../core/env.ts'
+import type { PeerDiscovery, PeerSearch } from '../../../core/ports.ts'
+import { STORE_TAGS } from './replica/messages.ts'
+import type { StoreOptions } from './replica/options.ts'
+import { StoreReplica, type StoreReplicaSetup } from './replica/store-replica.ts'
+import { CatchUp } from './catch-up.ts'
+import type { StoreSettingsEvent } from './events.ts'
+import { Handover, type HandoverResult } from './handover.ts'
+import { type Addressed, MAX_LISTED_PEERS, REPLICA_STATUS, type StoreHello, STORES_TAGS } from './messages.ts'
+import { recordsIn, StoreEnv } from './store-env.ts'
+import { hasStatus, type StoreMembers, type StorePeer, StorePeers } from './store-peers.ts'
+
+const HASH = new SipHash(new Uint8Array(16))
+
+/** Returns the 48-bit id that identifies a store in messages. */
+export function storeWireId(name: string): number {
+  return HASH.hash48(encodeUtf8(name))
+}
+
+/** The dependencies of a `StoreMultiplexer`. */
+export interface StoreMultiplexerPorts {
+  /** Finds the peers that have the same store open. */
+  readonly rendezvous: PeerDiscovery
+  readonly members: StoreMembers
+  /** This node's instance id. */
+  readonly instance: number
+  /** Returns whether this node has joined its cluster, or knows that it is the first member. */
+  readonly hasJoined: () => boolean
+}
+
+/** The configuration of a {@link MultiplexedStore}. */
+export interface MultiplexedStoreSetup extends Omit<StoreReplicaSetup, 'regions'> {
+  /** The name of the codec of the values, which peers compare with theirs. */
+  readonly codec?: string | undefined
+}
+
+/** The timer kind of a tick. Lower kinds are the replica's. */
+const TICK_TIMER = 16
+/** The interval at which a catch-up or handover is retried. */
+const TICK_MS = 250
+/** The interval at which a hello is repeated until the peer responds. */
+const HELLO_RETRY_MS = 3000
+/** The maximum number of unanswered hellos of a search. */
+const MAX_HELLOS = 32
+/** While its storage fails, a replica keeps the writes of its peers in memory, up to about this many bytes. */
+const MAX_UNSAVED_BYTES = 33_554_432
+const MESSAGE_BYTES = 1024
+/** A longer setting is replaced by its hash. */
+const MAX_SETTING_LENGTH = 200
+
+/** One open store of a node: its replica, the discovery of its peers, and its first and last sync with them. */
+export class MultiplexedStore {
+  readonly name: string
+  readonly wireId: number
+  /** The key under which the nodes that have the store open find each other. */
+  readonly interest: Uint8Array
+  readonly replica: StoreReplica
+  readonly peers: StorePeers
+  recordsReceived = 0
+  /** The part of `recordsReceived` that came from other regions. */
+  crossRegionRecords = 0
+  readonly #env: StoreEnv
+  readonly #ports: StoreMultiplexerPorts
+  readonly #settings: readonly string[]
+  #status: number
+  /** Undefined until the node has joined its cluster. */
+  #search: PeerSearch | undefined
+  /** The members that the search cannot ask, because they speak another version of it. Hellos take its place. */
+  #unsearchable: PeerId[] = []
+  /** How many of those the current search has greeted. */
+  #greeted = 0
+  #catchUp: { readonly task: CatchUp; readonly callbacks: ((wasInterrupted: boolean) => void)[] } | undefined
+  #handover: Handover | undefined
+  #isTicking = false
+  #unsavedBytes = 0
+
+  /** @param id - Unique among the stores that the node has ever opened. @throws {OptionError} */
+  constructor(
+    env: Env,
+    ports: StoreMultiplexerPorts,
+    { name, id }: { readonly name: string; readonly id: number },
+    setup: MultiplexedStoreSetup,
+    options: Partial<StoreOptions>,
+  ) {
+    this.name = name
+    this.wireId = storeWireId(name)
+    this.interest = sha256(encodeUtf8(`store ${name}`))
+    this.#ports = ports
+    this.#status = REPLICA_STATUS.catchingUp + (setup.storage === undefined ? 0 : REPLICA_STATUS.durable)
+    this.#env = new StoreEnv(env, { name, id, header: () => ({ store: this.wireId, status: this.#status }) })
+    this.peers = new StorePeers(ports.members, {
+      location: ports.members.locationOf(env.self),
+      instance: ports.instance,
+      random: () => env.random(),
+      isCatchingUp: () => this.isCatchingUp,
+    })
+    this.replica = new StoreReplica(this.#env, this.peers, { ...setup, regions: this.peers }, options)
+    this.#settings = sharedSettings(setup, this.replica.options)
+  }
+
+  get recordsSent(): number {
+    return this.#env.recordsSent
+  }
+
+  /** Whether the replica's first sync is still in progress. */
+  get isCatchingUp(): boolean {
+    return (this.#status & REPLICA_STATUS.catchingUp) !== 0
+  }
+
+  /** Whether the replica's storage has failed, so that it cannot complete a comparison. */
+  get hasFailed(): boolean {
+    return (this.#status & REPLICA_STATUS.failed) !== 0
+  }
+
+  /** The unreachable members that the first sync waits for. A replica that has synced before is complete without them. */
+  get missing(): readonly string[] {
+    return this.isCatchingUp ? [...(this.#search?.missing ?? []), ...(this.#ports.members.incompatible ?? [])] : []
+  }
+
+  /** Continues the search for peers. Returns it if no further replica is expected among the live members. */
+  finishSearch(): PeerSearch | undefined {
+    this.#search?.poll()
+    const room = MAX_HELLOS - this.peers.live.filter(({ status }) => status === undefined).length
+    const next = this.#unsearchable.slice(this.#greeted, this.#greeted + Math.max(0, room))
+    this.#greeted += next.length
+    this.#meet(next, true)
+    if (next.length > 0 || this.#greeted < this.#unsearchable.length) return undefined
+    return this.#search?.isOver === true ? this.#search : undefined
+  }
+
+  start(): void {
+    const { replica } = this
+    replica.start()
+    const hasState = (): boolean => !this.isCatchingUp || !replica.isLoaded || replica.size + replica.tombstones > 0
+    this.#ports.rendezvous.register(this.interest, hasState)
+    this.catchUp(() => this.#setStatus(this.#status & ~REPLICA_STATUS.catchingUp))
+  }
+
+  /**
+   * Syncs with a peer. `callback` is called when that is done, or when no peer has the store open. It gets true if the
+   * only peer with the missing records has failed during the sync.
+   */
+  catchUp(callback: (wasInterrupted: boolean) => void): void {
+    if (this.#catchUp !== undefined) return void this.#catchUp.callbacks.push(callback)
+    const callbacks = [callback]
+    const task = new CatchUp(this, (wasInterrupted) => {
+      this.#catchUp = undefined
+      if (!this.replica.isComplete) this.#env.emit({ type: 'store-incomplete' })
+      for (const done of callbacks) done(wasInterrupted)
+    })
+    this.#catchUp = { task, callbacks }
+    this.findPeers()
+  }
+
+  /**
+   * Hands all records over to a peer. From now on, this replica confirms nothing to its peers.
+   * @param callback - Called when a peer has confirmed, or no peer can.
+   */
+  handOver(callback: (result: HandoverResult) => void): void {
+    this.replica.leave()
+    this.#setStatus(this.#status | REPLICA_STATUS.leaving)
+    this.#handover = new Handover(this, (this.#status & REPLICA_STATUS.durable) !== 0, (result) => {
+      this.#handover = undefined
+      callback(result)
+    })
+    this.findPeers()
+  }
+
+  /** Tells the peers not to wait for this replica any more. */
+  onStorageFailure(): void {
+    this.replica.isStorageFailing = true
+    this.#setStatus(this.#status | REPLICA_STATUS.failed)
+  }
+
+  /** Participates in syncs again, and repairs what this replica has missed or could not send. */
+  onStorageRecovery(): void {
+    this.#unsavedBytes = 0
+    this.replica.isStorageFailing = false
+    this.#setStatus(this.#status & ~REPLICA_STATUS.failed)
+    this.catchUp(() => {})
+  }
+
+  /** Starts a new search for peers. Must be called when the node has joined its cluster. */
+  findPeers(): void {
+    const { rendezvous, members, hasJoined } = this.#ports
+    this.#unsearchable = members.neighbors.filter((id) => !rendezvous.includes(id))
+    this.#greeted = 0
+    if (hasJoined()) this.#search = rendezvous.search(this.interest)
+    rendezvous.lookup(this.interest)
+    this.#advance()
+  }
+
+  /** Tells the peers that the store is closed. */
+  close(): void {
+    this.#ports.rendezvous.leave(this.interest)
+    for (const { id } of this.peers.live) this.#env.send(id, { tag: STORES_TAGS.closed })
+  }
+
+  /** Greets members that are said to have the store open. */
+  onPeersFound(found: readonly PeerId[]): void {
+    this.#meet(found, false)
+    this.#advance()
+  }
+
+  /** A known peer that joins has restarted or was partitioned, so its status is no longer known. */
+  onMemberJoined(id: PeerId): void {
+    if (this.#ports.members.includes(id) && !this.#ports.rendezvous.includes(id)) {
+      this.#unsearchable.push(id)
+      this.#tickLater()
+    }
+    if (this.peers.get(id) === undefined) return
+    this.peers.remove(id)
+    this.onPeersFound([id])
+  }
+
+  onMemberGone(id: PeerId): void {
+    const peer = this.peers.get(id)
+    if (peer !== undefined && hasStatus(peer, 'leaving') === true) this.peers.remove(id)
+    this.peers.invalidate()
+    this.replica.onPeerLost(id)
+    this.#advance()
+  }
+
+  /** A hello that announced a new status may have been lost with the connection, so the peer is greeted again. */
+  onConnectionLost(id: PeerId): void {
+    const peer = this.peers.get(id)
+    if (peer !== undefined) peer.status = undefined
+    this.peers.invalidate()
+    this.replica.onPeerLost(id)
+    this.#tickLater()
+  }
+
+  onClosed(id: PeerId): void {
+    this.peers.remove(id)
+    this.replica.onPeerLost(id)
+    this.#advance()
+  }
+
+  onMessage(from: PeerId, message: Addressed | StoreHello): void {
+    const peer = this.peers.get(from) ?? this.peers.add(from, true)
+    if (peer === undefined) return
+    const hasChanged = peer.status !== message.status
+    peer.status = message.status
+    if (hasChanged) this.peers.invalidate()
+    this.recordsReceived += recordsIn(message)
+    if (!this.peers.isNearby(peer)) this.crossRegionRecords += recordsIn(message)
+    if (message.tag === STORES_TAGS.hello) this.#onHello(peer, message)
+    else if (this.#hasRoomFor(message)) this.replica.onMessage(from, message)
+    if (hasChanged) this.#advance()
+  }
+
+  onTimer(kind: number, key: number): void {
+    if (kind !== TICK_TIMER) return this.replica.onTimer(kind, key)
+    this.#isTicking = false
+    for (const peer of this.peers.live)
+      if (peer.status === undefined && this.#env.now() - peer.greetedAt >= HELLO_RETRY_MS) this.#greet(peer)
+    this.#catchUp?.task.onTick()
+    this.#handover?.onTick()
+    if (!this.#isBusy) this.#bridgeVersions()
+    this.#tickLater()
+  }
+
+  /** Members of another version cannot find this replica either. One peer among them introduces it to the rest. */
+  #bridgeVersions(): void {
+    const { members, rendezvous } = this.#ports
+    this.#unsearchable = [...new Set(this.#unsearchable)].filter(
+      (id) => members.includes(id) && !rendezvous.includes(id),
+    )
+    if (this.#unsearchable.some((id) => this.peers.get(id) !== undefined)) return
+    this.#meet(
+      sampleItems(this.#unsearchable, 1, () => this.#env.random()),
+      true,
+    )
+  }
+
+  #meet(ids: readonly PeerId[], mayEvict: boolean): void {
+    for (const id of ids) {
+      if (!this.#ports.members.includes(id) || this.peers.get(id) !== undefined) continue
+      const peer = this.peers.add(id, mayEvict)
+      if (peer !== undefined) this.#greet(peer)
+    }
+  }
+
+  get #isBusy(): boolean {
+    return this.#catchUp !== undefined || this.#handover !== undefined
+  }
+
+  #hasRoomFor(message: Addressed): boolean {
+    if (!this.hasFailed || message.tag === STORE_TAGS.summarize || message.tag === STORE_TAGS.fetch) return true
+    this.#unsavedBytes +=
+      MESSAGE_BYTES + ('records' in message ? message.records.reduce((sum, { length }) => sum + length, 0) : 0)
+    return this.#unsavedBytes <= MAX_UNSAVED_BYTES
+  }
+
+  #advance(): void {
+    this.#catchUp?.task.advance()
+    this.#handover?.advance()
+    this.#tickLater()
+  }
+
+  #tickLater(): void {
+    const isBusy = this.#isBusy || this.#unsearchable.length > 0
+    if (this.#isTicking || !(isBusy || this.peers.live.some(({ status }) => status === undefined))) return
+    this.#isTicking = true
+    this.#env.setTimer(TICK_MS, TICK_TIMER, 0)
+  }
+
+  #onHello(peer: StorePeer, { wantsReply, settings, peers }: StoreHello): void {
+    const known = this.peers.live.filter(({ id, status }) => id !== peer.id && status !== undefined)
+    const listed = sampleItems(known, MAX_LISTED_PEERS, () => this.#env.random()).map(({ id }) => id)
+    if (wantsReply) this.#sendHello(peer.id, false, listed)
+    peer.mismatch = describeMismatch(this.#settings, settings)
+    if (peer.mismatch !== undefined) {
+      const event: StoreSettingsEvent = { type: 'store-settings', peer: peer.id, difference: peer.mismatch }
+      this.#env.emit(event)
+    }
+    this.onPeersFound(peers)
+  }
+
+  #greet(peer: StorePeer): void {
+    peer.greetedAt = this.#env.now()
+    this.#sendHello(peer.id, true, [])
+  }
+
+  #setStatus(status: number): void {
+    if (status === this.#status) return
+    this.#status = status
+    for (const { id } of [...this.peers.live, ...this.peers.failed]) this.#sendHello(id, false, [])
+  }
+
+  #sendHello(to: PeerId, wantsReply: boolean, peers: readonly PeerId[]): void {
+    const hello = { tag: STORES_TAGS.hello, wantsReply, settings: this.#settings, peers }
+    this.#env.send(to, hello)
+  }
+}
+
+/** Returns the settings that should be equal on all replicas, each as `name=value`. */
+function sharedSettings({ conflicts = {}, codec }: MultiplexedStoreSetup, options: StoreOptions): string[] {
+  const policies = Object.entries(conflicts)
+    .map(([prefix, policy]) => `${JSON.stringify(prefix)}: ${typeof policy === 'function' ? 'a function' : policy}`)
+    .sort()
+  const { tombstoneMs, maxValueBytes, maxKeys, causalMs } = options
+  return Object.entries({ conflicts: `{${policies.join(', ')}}`, codec, tombstoneMs, maxValueBytes, maxKeys, causalMs })
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => [name, String(value)] as const)
+    .map(([name, value]) => `${name}=${value.length > MAX_SETTING_LENGTH ? `#${hashText(value) >>> 0}` : value}`)
+}
+
+/** Compares the settings that both sides have listed. */
+function describeMismatch(ours: readonly string[], theirs: readonly string[]): string | undefined {
+  const differences = ours.flatMap((setting) => {
+    const start = setting.indexOf('=') + 1
+    const other = theirs.find((candidate) => candidate.startsWith(setting.slice(0, start))) ?? setting
+    const there = other.slice(start, start + MAX_SETTING_LENGTH)
+    return other === setting ? [] : `${setting.slice(0, start - 1)} is ${setting.slice(start)} here and ${there} there`
+  })
+  return differences.length === 0 ? undefined : differences.join(', ')
+}

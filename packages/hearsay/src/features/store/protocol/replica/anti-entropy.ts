@@ -1,0 +1,331 @@
+import { BoundedMap } from '../../../../base/bounded-map.ts'
+import { randomInt } from '../../../../base/rng.ts'
+import type { Env, PeerId } from '../../../../core/env.ts'
+import type { PeerSampler } from '../../../../core/ports.ts'
+import type { Bandwidth } from './bandwidth.ts'
+import type { Divergence, FetchStats, ReplicaDifference, StoreComparison } from './comparison.ts'
+import { Exchange } from './exchange.ts'
+import { type RecordPage, STORE_TAGS, type StoreMessage, type Summary, type Unavailable } from './messages.ts'
+import type { PriorityRanges } from './range-queue.ts'
+import type { EncodedRecord } from './record.ts'
+import type { RecordTable } from './record-table.ts'
+import type { RemoteRegions } from './regions.ts'
+
+/** How long to wait for a summary, and for a page, which may be large or wait for the peer's bandwidth budget. */
+const SUMMARY_TIMEOUT_MS = 4000
+const PAGE_TIMEOUT_MS = 60_000
+/** If the running comparisons have had no response for this long, the next one starts beside them. */
+const STALLED_MS = 1500
+/** A comparison that takes longer is working on a backlog. */
+const BACKLOG_MS = 5000
+/** How often the deletion history and the clock of a peer are requested. */
+const HISTORY_INTERVAL_MS = 30_000
+/** A region's coordinator compares with another region once in this many periods. */
+const COORDINATOR_PERIODS = 3
+/** The other nodes of a region together do so once in this many periods, in case the coordinator cannot. */
+const BACKUP_PERIODS = 30
+/** The maximum number of callbacks that wait for the next comparison with one peer. */
+const MAX_QUEUED = 64
+const MAX_PEERS = 128
+/** The pause after a comparison in which records were rejected, because the next one would fetch them again. */
+const REJECTION_BACKOFF_MS = 15_000
+/** A page is merged in parts of this size, so that the decoded records are garbage before the next collection. */
+const MERGE_RECORDS = 256
+
+/** Called with the result of a comparison, or with undefined if the peer did not respond. */
+export type OnCompared = (difference: ReplicaDifference | undefined) => void
+
+/** The outcome of merging received records. */
+export interface Merged extends Pick<ReplicaDifference, 'isComplete' | 'hasExpiredEarly'> {
+  /** The records that were valid. */
+  readonly received: readonly EncodedRecord[]
+  /** The records that changed this replica. */
+  readonly changed: readonly EncodedRecord[]
+}
+
+/** The dependencies of a {@link StoreAntiEntropy}. */
+export interface AntiEntropyHost {
+  readonly records: RecordTable
+  /** The peers in this node's region. */
+  readonly sampler: PeerSampler
+  readonly regions: RemoteRegions
+  readonly bandwidth: Bandwidth
+  readonly priorities: PriorityRanges
+  /** The timer kind for which the owner must call {@link StoreAntiEntropy.onTimer}. */
+  readonly timer: number
+  readonly wallMs: () => number
+  readonly merge: (from: PeerId, records: readonly Uint8Array[]) => Merged
+  /** Called with a peer's wall-clock time, which it read at most `ageMs` ago. */
+  readonly onPeerClock: (peer: PeerId, wallMs: number, ageMs: number) => void
+  readonly onInvalidMessage: (from: PeerId, reason: string) => void
+}
+
+/** The callers that wait for one comparison. */
+interface Requests {
+  readonly callbacks: OnCompared[]
+  listsKeys: boolean
+}
+
+/** A comparison in progress. */
+interface Running {
+  readonly exchange: Exchange
+  readonly callbacks: readonly OnCompared[]
+  readonly startedAt: number
+  sentAt: number
+  timer: number
+}
+
+/**
+ * Pull-based anti-entropy (Demers et al. 1987, section 1.3): regularly compares with a random peer, and fetches the
+ * records that this node lacks. It runs at most one comparison per peer.
+ */
+export class StoreAntiEntropy {
+  readonly #env: Env<StoreMessage>
+  readonly #host: AntiEntropyHost
+  readonly #running = new Map<PeerId, Running>()
+  readonly #queued = new Map<PeerId, Requests>()
+  readonly #divergences = new BoundedMap<PeerId, Divergence>(MAX_PEERS)
+  /** When each peer's history was last merged. */
+  readonly #historyAt = new BoundedMap<PeerId, number>(MAX_PEERS)
+  /** The peers with records that this replica has rejected, and when to compare with each again. */
+  readonly #retryAt = new BoundedMap<PeerId, number>(MAX_PEERS)
+  #last: StoreComparison | undefined
+  /** The latest start time of a comparison that is complete. */
+  #completeAsOf = Number.NEGATIVE_INFINITY
+  #fetched: FetchStats = { records: 0, bytes: 0, movedBytes: 0 }
+  #periods = 0
+  #lastId: number
+
+  constructor(env: Env<StoreMessage>, host: AntiEntropyHost) {
+    this.#env = env
+    this.#host = host
+    this.#lastId = env.random()
+  }
+
+  /** The last completed comparison. */
+  get last(): StoreComparison | undefined {
+    return this.#last
+  }
+
+  /** The peers whose replicas differed at the last comparison. */
+  get divergences(): readonly Divergence[] {
+    return [...this.#divergences.values()]
+  }
+
+  /** Totals over all comparisons. */
+  get fetched(): FetchStats {
+    return this.#fetched
+  }
+
+  /**
+   * Returns whether a peer may have records from before `time` that this replica lacks: no comparison that started since
+   * then is complete, one has been fetching records for several seconds, or records were rejected recently.
+   */
+  mayLag(time: number): boolean {
+    const { sampler, regions } = this.#host
+    if ([...this.#retryAt.values()].some((retryAt) => this.#env.now() < retryAt + 3 * REJECTION_BACKOFF_MS)) return true
+    if (this.#completeAsOf < time && sampler.neighbors.length + regions.remotePeers.length > 0) return true
+    return [...this.#running.values()].some(
+      ({ exchange, startedAt }) => exchange.result.missingLocally > 0 && this.#env.now() - startedAt > BACKLOG_MS,
+    )
+  }
+
+  /** Starts a comparison with a peer, after the one that is running, which may predate the writes of interest. */
+  compareWith(peer: PeerId, callback: OnCompared, listsKeys = false): void {
+    const requests = this.#queued.get(peer) ?? { callbacks: [], listsKeys }
+    if (requests.callbacks.length >= MAX_QUEUED) return callback(undefined)
+    requests.callbacks.push(callback)
+    requests.listsKeys ||= listsKeys
+    this.#queued.set(peer, requests)
+    this.#startQueued(peer)
+  }
+
+  /** Starts the comparisons that are due. */
+  onPeriod(): void {
+    const { sampler, regions, records } = this.#host
+    if (!records.index.isLoaded) return
+    const now = this.#env.now()
+    const running = [...this.#running]
+    const isRemote = (peer: PeerId): boolean => regions.remoteRegionOf(peer) !== undefined
+    if (!running.some(([peer, { sentAt }]) => !isRemote(peer) && now - sentAt < STALLED_MS))
+      this.#start(sampler.sample(1)[0])
+    const { remotePeers, isCoordinator } = regions
+    if (remotePeers.length === 0 || running.some(([peer]) => isRemote(peer))) return
+    const random = (): number => this.#env.random()
+    const isDue = isCoordinator
+      ? ++this.#periods % COORDINATOR_PERIODS === 0
+      : randomInt(random, BACKUP_PERIODS * (sampler.neighbors.length + 1)) === 0
+    if (isDue) this.#start(remotePeers[randomInt(random, remotePeers.length)])
+  }
+
+  /** Starts the comparisons that were requested while the index was loading. */
+  onLoaded(): void {
+    for (const peer of [...this.#queued.keys()]) this.#startQueued(peer)
+  }
+
+  onResponse(from: PeerId, response: Summary | RecordPage | Unavailable): void {
+    const running = this.#running.get(from)
+    const request = running?.exchange.request
+    if (running === undefined || request?.requestId !== response.requestId) return
+    const { exchange } = running
+    exchange.request = undefined
+    this.#count(this.#env.sizeOf(response))
+    if (response.tag === STORE_TAGS.unavailable) return this.#end(running, undefined)
+    if (request.tag === STORE_TAGS.summarize && response.tag === STORE_TAGS.summary) {
+      if (this.#onHistory(running, response) && exchange.onSummary(request, response)) return this.#onSummary(running)
+    } else if (request.tag === STORE_TAGS.fetch && response.tag === STORE_TAGS.page) {
+      if (exchange.onPage(request, response, this.#env.now())) return this.#onPage(running, response)
+    }
+    this.#host.onInvalidMessage(from, 'the response does not match the request')
+    this.#end(running, undefined)
+  }
+
+  /** Returns whether a request to a peer is outstanding. */
+  awaits(peer: PeerId, requestId: number): boolean {
+    return this.#running.get(peer)?.exchange.request?.requestId === requestId
+  }
+
+  /** Ends the comparison whose request has timed out. */
+  onTimer(peer: number): void {
+    this.onPeerLost(peer as PeerId)
+  }
+
+  /** Ends the comparison with a peer that has failed or closed the store, or whose connection has broken. */
+  onPeerLost(peer: PeerId): void {
+    const running = this.#running.get(peer)
+    this.#historyAt.delete(peer)
+    this.#retryAt.delete(peer)
+    if (running !== undefined) this.#end(running, undefined)
+  }
+
+  #startQueued(peer: PeerId): void {
+    const requests = this.#queued.get(peer)
+    if (requests === undefined || this.#running.has(peer) || !this.#host.records.index.isLoaded) return
+    this.#queued.delete(peer)
+    this.#start(peer, requests)
+  }
+
+  #start(peer: PeerId | undefined, requests?: Requests): void {
+    if (peer === undefined || this.#running.has(peer)) return
+    const { records, priorities, wallMs } = this.#host
+    const now = this.#env.now()
+    if (requests === undefined && now < (this.#retryAt.get(peer) ?? now)) return
+    const isHistoryDue = now - (this.#historyAt.get(peer) ?? Number.NEGATIVE_INFINITY) >= HISTORY_INTERVAL_MS
+    const wantsHistory = requests !== undefined || isHistoryDue || records.firstSync.partialUntilMs > wallMs()
+    const { callbacks = [], listsKeys = false } = requests ?? {}
+    const exchange = new Exchange(records, { peer, priorities, wantsHistory, listsKeys, startedAtMs: wallMs() })
+    const running = { exchange, callbacks, startedAt: now, sentAt: now, timer: 0 }
+    this.#running.set(peer, running)
+    this.#continue(running)
+  }
+
+  #onHistory({ exchange, sentAt }: Running, { history }: Summary): boolean {
+    if (history === undefined) return true
+    exchange.history ??= history
+    this.#host.onPeerClock(exchange.options.peer, history.wallMs, this.#env.now() - sentAt)
+    return this.#host.records.history.mergeRecent(history)
+  }
+
+  #onSummary(running: Running): void {
+    const { records, wallMs } = this.#host
+    if (records.totals.count === 0 && running.exchange.peerRecords > 0) records.firstSync.onPartial(wallMs())
+    this.#continue(running)
+  }
+
+  /** Requests the next page before merging this one, so that the peer reads while this node writes. */
+  #onPage(running: Running, { records }: RecordPage): void {
+    const { exchange } = running
+    let isMerged = false
+    let isLast = false
+    this.#env.clearTimer(running.timer)
+    if (exchange.hasMore) this.#host.records.firstSync.onPartial(this.#host.wallMs())
+    this.#host.records.whenFlushed(() => {
+      if (isMerged) this.#continue(running)
+      else isLast = !this.#sendNext(running)
+    })
+    for (let start = 0; start < records.length; start += MERGE_RECORDS) {
+      const part = records.slice(start, start + MERGE_RECORDS)
+      const { received, changed, isComplete, hasExpiredEarly } = this.#host.merge(exchange.options.peer, part)
+      exchange.isComplete &&= isComplete
+      exchange.hasExpiredEarly ||= hasExpiredEarly
+      for (const record of received) exchange.onRecord(record)
+      this.#count(0, changed)
+    }
+    isMerged = true
+    if (isLast) this.#finish(running)
+  }
+
+  #continue(running: Running): void {
+    if (this.#isRunning(running) && !this.#sendNext(running)) this.#finish(running)
+  }
+
+  /** Returns false if no request remains. */
+  #sendNext(running: Running): boolean {
+    const { exchange } = running
+    const request = exchange.next(++this.#lastId)
+    this.#env.clearTimer(running.timer)
+    if (request === undefined) return false
+    const timeoutMs = request.tag === STORE_TAGS.fetch ? PAGE_TIMEOUT_MS : SUMMARY_TIMEOUT_MS
+    running.sentAt = this.#env.now()
+    running.timer = this.#env.setTimer(timeoutMs, this.#host.timer, exchange.options.peer)
+    this.#count(this.#host.bandwidth.send(exchange.options.peer, request))
+    return true
+  }
+
+  /** Adopts the peer's history, and reports the result once all fetched records are durable. */
+  #finish(running: Running): void {
+    const { exchange } = running
+    const { records } = this.#host
+    const { result } = exchange
+    if (result.isComplete) {
+      this.#retryAt.delete(result.peer)
+      this.#adoptHistory(exchange, result)
+    } else this.#retryAt.set(result.peer, this.#env.now() + REJECTION_BACKOFF_MS)
+    records.write([], () => {
+      if (!this.#isRunning(running)) return
+      const { peer, startedAtMs, missingLocally, missingRemotely } = result
+      const comparison = { peer, startedAtMs, missingLocally, missingRemotely }
+      const sinceMs = this.#divergences.get(peer)?.sinceMs ?? startedAtMs
+      if (missingLocally + missingRemotely === 0) this.#divergences.delete(peer)
+      else this.#divergences.set(peer, { ...comparison, sinceMs })
+      if (result.isComplete) {
+        this.#last = comparison
+        this.#completeAsOf = Math.max(this.#completeAsOf, running.startedAt)
+      }
+      this.#end(running, result)
+    })
+  }
+
+  #adoptHistory(
+    { history, peerRecords, options }: Exchange,
+    { missingLocally, missingRemotely }: StoreComparison,
+  ): void {
+    const { records, wallMs } = this.#host
+    if (history === undefined || !records.history.mergeSettled(history)) return
+    this.#historyAt.set(options.peer, this.#env.now())
+    if (history.partialUntilMs <= history.wallMs) {
+      if (peerRecords > 0) records.firstSync.onComplete()
+    } else if (missingLocally > missingRemotely) records.firstSync.onPartial(wallMs(), history.partialUntilMs)
+  }
+
+  #end(running: Running, result: ReplicaDifference | undefined): void {
+    const { peer } = running.exchange.options
+    this.#env.clearTimer(running.timer)
+    this.#running.delete(peer)
+    for (const callback of running.callbacks) callback(result)
+    this.#startQueued(peer)
+  }
+
+  #isRunning(running: Running): boolean {
+    return this.#running.get(running.exchange.options.peer) === running
+  }
+
+  #count(movedBytes: number, changed: readonly EncodedRecord[] = []): void {
+    const before = this.#fetched
+    this.#fetched = {
+      records: before.records + changed.length,
+      bytes: changed.reduce((sum, { bytes }) => sum + bytes.length, before.bytes),
+      movedBytes: before.movedBytes + movedBytes,
+    }
+  }
+}

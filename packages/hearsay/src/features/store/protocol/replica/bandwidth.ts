@@ -1,0 +1,57 @@
+import { BoundedMap } from '../../../../base/bounded-map.ts'
+import { TokenBucket } from '../../../../base/token-bucket.ts'
+import type { Env, PeerId } from '../../../../core/env.ts'
+import type { StoreMessage } from './messages.ts'
+import type { StoreOptions } from './options.ts'
+import type { RemoteRegions } from './regions.ts'
+
+/** The level of a bucket below which each kind of traffic stops. When bandwidth is short, the lowest goes first. */
+export const MIN_LEVELS = { urgentPush: -1, repair: 0, push: 0.25 } as const
+
+/** The largest page of records. It takes about 20 ms to merge. */
+const MAX_PAGE_BYTES = 524_288
+const MAX_REGIONS = 256
+
+/** Sends a store's messages, and charges them to the total bandwidth budget and to that of the receiver's region. */
+export class Bandwidth {
+  readonly #env: Env<StoreMessage>
+  readonly #regions: RemoteRegions
+  readonly #options: StoreOptions
+  readonly #total: TokenBucket
+  readonly #byRegion = new BoundedMap<string, TokenBucket>(MAX_REGIONS)
+
+  constructor(env: Env<StoreMessage>, regions: RemoteRegions, options: StoreOptions) {
+    this.#env = env
+    this.#regions = regions
+    this.#options = options
+    this.#total = new TokenBucket(options.bytesPerSecond)
+  }
+
+  /** Returns the budget that is left for a peer, in seconds of bandwidth. */
+  levelFor(peer: PeerId): number {
+    const now = this.#env.now()
+    return Math.min(this.#total.level(now), this.#regionBucket(peer)?.level(now) ?? 1)
+  }
+
+  /** Returns the size of a page for a peer: at most a quarter of a second of its bandwidth. */
+  pageBytesFor(peer: PeerId): number {
+    const { perSecond } = this.#regionBucket(peer) ?? this.#total
+    return Math.min(MAX_PAGE_BYTES, Math.min(perSecond, this.#total.perSecond) / 4)
+  }
+
+  /** Sends a message whatever the budget, and returns its size in bytes. */
+  send(to: PeerId, message: StoreMessage, size: number = this.#env.sizeOf(message)): number {
+    const now = this.#env.now()
+    this.#total.take(size, now)
+    this.#regionBucket(to)?.take(size, now)
+    this.#env.send(to, message, 'connection')
+    return size
+  }
+
+  #regionBucket(peer: PeerId): TokenBucket | undefined {
+    const region = this.#regions.remoteRegionOf(peer)
+    if (region === undefined) return undefined
+    if (!this.#byRegion.has(region)) this.#byRegion.set(region, new TokenBucket(this.#options.regionBytesPerSecond))
+    return this.#byRegion.get(region)
+  }
+}

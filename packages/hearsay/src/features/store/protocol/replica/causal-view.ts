@@ -1,0 +1,229 @@
+import { BoundedMap } from '../../../../base/bounded-map.ts'
+import { compareTimestamps, type HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
+import { type CausalDependency, distinctDependencies, dependencyKey } from './dependencies.ts'
+import { hasDependencies, type EncodedRecord, type StoreRecord } from './record.ts'
+import type { Change, RecordTable } from './record-table.ts'
+import { covers, type Version } from './version.ts'
+
+/** Capacity of the cache of satisfied dependencies, about 2 MB. */
+const MAX_SATISFIED = 10_000
+
+/** A stored record that is hidden from sessions because one of its dependencies has not arrived. */
+interface HiddenRecord {
+  /** The record that sessions see instead. It becomes `stored` once the dependencies are satisfied. */
+  shown: EncodedRecord | undefined
+  readonly stored: EncodedRecord
+  /** The missing dependency. Undefined while the record is being checked. */
+  missing: CausalDependency | undefined
+}
+
+/** Options for a {@link CausalView}. */
+export interface CausalViewOptions {
+  /** Returns the wall-clock time in milliseconds since the Unix epoch. */
+  readonly wallMs: () => number
+  /** Dependencies older than this many milliseconds count as satisfied. */
+  readonly causalMs: number
+  /** Dependencies further in the future count as satisfied too, because they would not expire in time. */
+  readonly maxClockSkewMs: number
+}
+
+/**
+ * The causally consistent view of the records that sessions read. A record stays hidden, and its previous version
+ * visible, until all of its dependencies are visible (Lloyd, Freedman, Kaminsky, Andersen, "Don't settle for eventual",
+ * SOSP 2011). Records that depend on each other become visible together.
+ */
+export class CausalView {
+  readonly #records: RecordTable
+  readonly #options: CausalViewOptions
+  readonly #hidden = new Map<string, HiddenRecord>()
+  /** The keys of hidden records, indexed by the key of the dependency that they wait for. */
+  readonly #waiting = new Map<string, Set<string>>()
+  /** The latest write known to be visible, per key and clock. A dependency that was satisfied once stays satisfied. */
+  readonly #satisfied = new BoundedMap<string, HybridTimestamp>(MAX_SATISFIED)
+  /** Until the stored records are loaded: the keys of those that may have to be hidden. */
+  #unchecked: Set<string> | undefined = new Set()
+
+  constructor(records: RecordTable, options: CausalViewOptions) {
+    this.#records = records
+    this.#options = options
+  }
+
+  /** Whether sessions may use the view. */
+  get isLoaded(): boolean {
+    return this.#unchecked === undefined
+  }
+
+  /** Must be called for each stored record before {@link finishLoading}. */
+  load(record: EncodedRecord): void {
+    if (hasDependencies(record) && dependenciesOf(record).some((dependency) => !this.isExpired(dependency)))
+      this.#unchecked?.add(record.key)
+  }
+
+  /** Hides the loaded records whose dependencies are missing. */
+  finishLoading(): void {
+    const keys = [...(this.#unchecked ?? [])]
+    this.#unchecked = undefined
+    for (const key of keys) {
+      const stored = this.#records.read(key)
+      if (stored !== undefined) this.#hidden.set(key, { shown: undefined, stored, missing: undefined })
+    }
+    this.#recheck(keys)
+  }
+
+  /** Returns the record that sessions see for a key. */
+  read(key: string): EncodedRecord | undefined {
+    const hidden = this.#hidden.get(key)
+    return hidden === undefined ? this.#records.read(key) : hidden.shown
+  }
+
+  /** Returns the stored record of a key if it is currently hidden. */
+  hiddenRecord(key: string): EncodedRecord | undefined {
+    return this.#hidden.get(key)?.stored
+  }
+
+  /** Returns whether a dependency is satisfied: the write, or one that replaced it, is visible. */
+  has(dependency: CausalDependency): boolean {
+    const found = this.#satisfied.get(dependencyKey(dependency))
+    if (this.isExpired(dependency) || (found !== undefined && compareTimestamps(found, dependency.stamp) >= 0))
+      return true
+    const record = this.read(dependency.key)
+    if (record !== undefined && satisfies(record, dependency))
+      this.#satisfied.set(dependencyKey(dependency), dependency.stamp)
+    if (record !== undefined) return satisfies(record, dependency)
+    return dependency.untilMs <= this.#options.wallMs() || this.#records.isDamaged(dependency.key)
+  }
+
+  /**
+   * Returns the dependencies that refer to a write. A write that may expire before its dependents arrive is listed
+   * together with its own dependencies.
+   * @param keepsAll - Whether the key keeps all concurrent values, in which case a later write cannot stand in for this
+   *   one.
+   */
+  dependenciesOn(
+    key: string,
+    { stamp, untilMs, dependencies }: Version,
+    keepsAll = false,
+  ): readonly CausalDependency[] {
+    const isExact = keepsAll || dependencies !== undefined
+    if (untilMs >= stamp.wallMs + this.#options.causalMs)
+      return [{ key, stamp, untilMs: Number.POSITIVE_INFINITY, isExact }]
+    return [{ key, stamp, untilMs, isExact }, ...(dependencies ?? [])]
+  }
+
+  /**
+   * Returns an equivalent, shorter list: expired dependencies are dropped, and several on one key are replaced by the
+   * visible versions that cover them.
+   */
+  compact(dependencies: readonly CausalDependency[]): readonly CausalDependency[] {
+    const byKey = new Map<string, CausalDependency[]>()
+    for (const dependency of distinctDependencies(dependencies)) {
+      const some = byKey.get(dependency.key) ?? []
+      if (!this.isExpired(dependency)) byKey.set(dependency.key, [...some, dependency])
+    }
+    return distinctDependencies(
+      [...byKey].flatMap(([key, some]) => (some.length > 1 ? this.#coveringVersions(key, some) : some)),
+    )
+  }
+
+  /** Returns whether a dependency is not enforced, because it is older than `causalMs` or came from a wrong clock. */
+  isExpired({ stamp }: Pick<CausalDependency, 'stamp'>): boolean {
+    const { wallMs, causalMs, maxClockSkewMs } = this.#options
+    const ageMs = wallMs() - stamp.wallMs
+    return ageMs > causalMs || -ageMs > maxClockSkewMs
+  }
+
+  /** Updates the view. Must be called before the changes are stored. */
+  onChanges(changes: readonly Change[]): void {
+    const isPlain = ({ after }: Change): boolean => after === undefined || !hasDependencies(after)
+    if (this.#hidden.size === 0 && changes.every(isPlain)) return
+    if (!this.isLoaded) {
+      for (const { after } of changes) if (after !== undefined) this.load(after)
+      return
+    }
+    for (const change of changes) this.#hide(change)
+    this.#recheck(changes.map(({ key }) => key))
+  }
+
+  /** Reveals the records whose missing dependencies have expired. */
+  onTime(): void {
+    if (this.#hidden.size === 0) return
+    const late = [...this.#hidden.values()].flatMap(({ missing }) => (missing && this.has(missing) ? missing.key : []))
+    if (late.length > 0) this.#recheck(late)
+  }
+
+  #coveringVersions(key: string, dependencies: readonly CausalDependency[]): readonly CausalDependency[] {
+    const record = this.read(key)
+    const areDependenciesValid = dependencies.every(
+      (dependency) => dependency.isExact && record !== undefined && satisfies(record, dependency),
+    )
+    const versions = record?.versions ?? []
+    if (
+      !areDependenciesValid ||
+      versions.length >= dependencies.length ||
+      versions.some((one) => one.dependencies === undefined)
+    )
+      return dependencies
+    return versions.flatMap((version) => this.dependenciesOn(key, version))
+  }
+
+  #hide({ key, before, after, shown }: Change): void {
+    const known = this.#hidden.get(key)
+    if (after === undefined) this.#hidden.delete(key)
+    else this.#hidden.set(key, { shown: shown ?? (known ? known.shown : before), stored: after, missing: undefined })
+  }
+
+  /** Rechecks the changed keys and the records that wait for them. */
+  #recheck(changed: readonly string[]): void {
+    const keys = new Set(changed)
+    for (const key of changed) {
+      for (const waiting of this.#waiting.get(key) ?? []) keys.add(waiting)
+      this.#waiting.delete(key)
+    }
+    for (const key of keys) {
+      const hidden = this.#hidden.get(key)
+      if (hidden !== undefined) hidden.missing = undefined
+    }
+    for (const key of keys) this.#reveal(key)
+    for (const key of keys) {
+      const hidden = this.#hidden.get(key)
+      if (hidden !== undefined && hidden.shown === hidden.stored) this.#hidden.delete(key)
+    }
+  }
+
+  /** Reveals a record together with the hidden records that it depends on, unless a dependency is missing. */
+  #reveal(key: string): void {
+    const group = new Set([key])
+    for (const one of group) {
+      for (const dependency of dependenciesOf(this.#hidden.get(one)?.stored)) {
+        if (this.has(dependency)) continue
+        const hidden = this.#hidden.get(dependency.key)
+        const missing = hidden !== undefined && satisfies(hidden.stored, dependency) ? hidden.missing : dependency
+        if (missing !== undefined) return this.#wait(key, missing)
+        group.add(dependency.key) // visited by a later iteration of this loop
+      }
+    }
+    for (const one of group) {
+      const hidden = this.#hidden.get(one)
+      if (hidden !== undefined) hidden.shown = hidden.stored
+    }
+  }
+
+  #wait(key: string, missing: CausalDependency): void {
+    const hidden = this.#hidden.get(key)
+    if (hidden === undefined) return
+    hidden.missing = missing
+    const waiting = this.#waiting.get(missing.key)
+    if (waiting === undefined) this.#waiting.set(missing.key, new Set([key]))
+    else waiting.add(key)
+  }
+}
+
+function dependenciesOf(record: StoreRecord | undefined): readonly CausalDependency[] {
+  return record?.versions.flatMap(({ dependencies = [] }) => dependencies) ?? []
+}
+
+/** Returns whether a record satisfies a dependency. */
+function satisfies({ versions, seen }: StoreRecord, { stamp, isExact }: CausalDependency): boolean {
+  const [latest] = versions
+  return covers(seen, stamp) || (!isExact && latest !== undefined && compareTimestamps(latest.stamp, stamp) >= 0)
+}

@@ -1,0 +1,62 @@
+import { randomInt } from '../../../../base/rng.ts'
+
+/** Called with a changed key and the store's version after the change. */
+export type OnKeyChange = (key: string, version: number) => void
+
+interface Watcher {
+  readonly prefix: string
+  readonly onChange: OnKeyChange
+}
+
+/** The size of one process's range of versions. The higher bits hold a random per-process prefix. */
+const MAX_CHANGES = 0x1000000000
+/** The number of changes from which a watcher can resume. */
+const LOG_SIZE = 16_384
+
+/** Numbers the changes to a replica, notifies watchers, and remembers the keys of the latest changes. */
+export class ChangeFeed {
+  readonly #watchers = new Set<Watcher>()
+  /** A ring buffer. */
+  readonly #log: string[] = []
+  readonly #first: number
+  #count = 0
+
+  /** @param random - Picks the version prefix, so that versions from another process are recognized. */
+  constructor(random: () => number) {
+    this.#first = (1 + randomInt(random, 0x1fff0)) * MAX_CHANGES
+  }
+
+  /** The version of the latest change. */
+  get version(): number {
+    return this.#first + this.#count
+  }
+
+  onChange(key: string): void {
+    this.#log[this.#count++ % LOG_SIZE] = key
+    if (this.#watchers.size === 0) return
+    for (const watcher of this.#watchers) if (key.startsWith(watcher.prefix)) watcher.onChange(key, this.version)
+  }
+
+  /**
+   * Returns the version of the latest change of each key that has changed after a version, oldest first. Returns
+   * undefined if that version is too old, or came from another process.
+   */
+  changedSince(prefix: string, version: number): Map<string, number> | undefined {
+    const start = version - this.#first
+    if (!Number.isInteger(start) || start < Math.max(0, this.#count - LOG_SIZE) || start > this.#count) return undefined
+    const changes = new Map<string, number>()
+    for (let i = start; i < this.#count; i++) {
+      const key = this.#log[i % LOG_SIZE] as string
+      changes.delete(key) // moves the key to the end
+      if (key.startsWith(prefix)) changes.set(key, this.#first + i + 1)
+    }
+    return changes
+  }
+
+  /** Returns a function that stops watching. */
+  watch(prefix: string, onChange: OnKeyChange): () => void {
+    const watcher = { prefix, onChange }
+    this.#watchers.add(watcher)
+    return () => void this.#watchers.delete(watcher)
+  }
+}

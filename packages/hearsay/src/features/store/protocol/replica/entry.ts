@@ -1,0 +1,51 @@
+import type { HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
+
+/** The result of reading a key. */
+export interface StoreEntry {
+  /** The values, newest first. There is more than one only if the conflict policy keeps concurrent values. */
+  readonly values: readonly Uint8Array[]
+  /** The timestamp of the newest value. */
+  readonly stamp: HybridTimestamp
+  /** When the newest value expires, in milliseconds since the Unix epoch, or Infinity. */
+  readonly untilMs: number
+  /** The causal context of this read. Pass it to a write to replace exactly these values. */
+  readonly seen: readonly HybridTimestamp[]
+  /** In strict mode, the writers of the concurrent values, newest first. */
+  readonly writers?: readonly string[] | undefined
+}
+
+/** Options for writing one key. */
+export interface WriteOptions {
+  /** Time to live in milliseconds. By default, the value does not expire. */
+  readonly ttlMs?: number | undefined
+  /**
+   * The `seen` of an earlier read. If the key keeps concurrent values, only those are replaced. Default: all local
+   * values.
+   */
+  readonly seen?: readonly HybridTimestamp[] | undefined
+}
+
+/** One write in a batch. */
+export interface StoreWrite extends WriteOptions {
+  readonly key: string
+  /** Undefined deletes the key. */
+  readonly value: Uint8Array | undefined
+}
+
+/** The notifications that the caller of a write wants. */
+export interface WriteCallbacks {
+  /** Called when the write would survive a crash of this node, possibly synchronously. */
+  readonly onDurable?: (() => void) | undefined
+  /** Makes the write wait for peers to store it. */
+  readonly replication?: Replication | undefined
+}
+
+/** A wait for peers to durably store a write, or a newer version of its keys. */
+export interface Replication {
+  /** The number of peers. */
+  readonly others: number
+  /** Called when the wait starts, which is when the write is durable locally, with a function that cancels it. */
+  readonly onWaiting: (cancel: () => void) => void
+  /** Called at most once. */
+  readonly onReplicated: () => void
+}

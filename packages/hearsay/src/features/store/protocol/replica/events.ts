@@ -1,0 +1,32 @@
+import type { PeerId } from '../../../../core/env.ts'
+import type { LayerEvent } from '../../../../core/event.ts'
+
+/** Emitted when a received or stored record, or a message, is rejected. A valid copy is fetched if a peer has one. */
+export interface StoreRejectedEvent extends LayerEvent {
+  readonly type: 'store-rejected'
+  /** The sender, or this node if its own storage is corrupt. */
+  readonly from: PeerId
+  /** Undefined if no record is involved or its key is unreadable. The key of a corrupt record may be wrong. */
+  readonly key: string | undefined
+  /** A human-readable explanation. */
+  readonly reason: string
+  /** Set if the problem is a signature. */
+  readonly signature?: 'invalid' | 'untrusted' | undefined
+}
+
+/** Emitted when records are moved to the quarantine, because they may have been deleted while this node was away. */
+export interface StoreQuarantinedEvent extends LayerEvent {
+  readonly type: 'store-quarantined'
+  readonly keys: readonly string[]
+}
+
+/** Emitted when a peer's clock differs from this node's by more than `maxClockSkewMs`. */
+export interface StoreClockSkewEvent extends LayerEvent {
+  readonly type: 'store-clock-skew'
+  readonly peer: PeerId
+  /** Positive if the peer's clock is ahead. */
+  readonly skewMs: number
+}
+
+/** Any event that a store replica emits. */
+export type StoreEvent = StoreRejectedEvent | StoreQuarantinedEvent | StoreClockSkewEvent

@@ -1,0 +1,43 @@
+import { utf8Length } from '../../../../base/utf8.ts'
+
+/** Maximum key size in bytes, chosen to fit LMDB and similar engines. */
+export const MAX_KEY_BYTES = 512
+
+/** The lowest key of a record. Lower storage keys, which start with U+0000, hold the store's own state. */
+export const FIRST_KEY = '\u0001'
+
+/** The storage keys of the store's own state. */
+export const METADATA_KEYS = {
+  identity: '\0store',
+  totals: '\0totals',
+  settledHistory: '\0history',
+  recentHistory: '\0recent',
+  partial: '\0partial',
+  /** A prefix, followed by the key of a record. */
+  quarantine: '\0q/',
+} as const
+
+/** The keys from `from` up to but excluding `to`. An empty `to` means that there is no upper bound. */
+export interface KeyRange {
+  readonly from: string
+  readonly to: string
+}
+
+/** The range of all keys. */
+export const ALL_KEYS: KeyRange = { from: FIRST_KEY, to: '' }
+
+/** Returns whether a key is below the upper bound of a range. */
+export function isBelow(key: string, to: string): boolean {
+  return to === '' || key < to
+}
+
+const LONE_SURROGATE = /\p{Surrogate}/u
+
+/** Returns whether a key is within the limits, and well-formed Unicode, so that peers decode it unchanged. */
+export function isKey(key: string): boolean {
+  return (
+    key >= FIRST_KEY &&
+    (3 * key.length <= MAX_KEY_BYTES || utf8Length(key) <= MAX_KEY_BYTES) &&
+    !LONE_SURROGATE.test(key)
+  )
+}

@@ -1,0 +1,132 @@
+import { sameBytes } from '../../../../base/bytes.ts'
+import { compareTimestamps, type HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
+import { encodeRecord, type EncodedRecord, hasDependencies, isSigned, type StoreRecord } from './record.ts'
+import { compareVersions, contextOf, covers, hasSeen, includesWrite, latestByClock, type Version } from './version.ts'
+
+/**
+ * Merges two records of the same key. The result is independent of merge order, so nodes that have received the same
+ * writes store the same bytes.
+ * @returns One of the arguments itself if it already includes the other.
+ */
+export function mergeRecords(ours: EncodedRecord, theirs: EncodedRecord): EncodedRecord {
+  if (ours.id === theirs.id && sameBytes(ours.bytes, theirs.bytes)) return ours
+  const sources = [ours, theirs]
+  const keepsAll = ours.keepsAll || theirs.keepsAll
+  if (!keepsAll && !hasDependencies(ours) && !hasDependencies(theirs)) {
+    const winner = compareVersions(ours.versions[0] as Version, theirs.versions[0] as Version) >= 0 ? ours : theirs
+    const replacedUntilMs = replacedUntil(winner.versions, sources)
+    return replacedUntilMs === winner.replacedUntilMs ? winner : encodeRecord({ ...winner, replacedUntilMs })
+  }
+  if (isSigned(ours) && isSigned(theirs))
+    return encodeOrReuse(joinSigned(ours.key, [...ours.versions, ...theirs.versions], sources), sources)
+  const versions = distinct([...survivingVersions(ours, theirs), ...survivingVersions(theirs, ours)])
+  if (versions.length === 0) return ours.id > theirs.id ? ours : theirs // only forged contexts cover each other
+  return encodeOrReuse(recordOf(ours.key, versions, sources, keepsAll), sources)
+}
+
+function encodeOrReuse(record: StoreRecord, sources: readonly EncodedRecord[]): EncodedRecord {
+  const joined = encodeRecord(record)
+  return sources.find(({ id, bytes }) => id === joined.id && sameBytes(bytes, joined.bytes)) ?? joined
+}
+
+/**
+ * Builds a record from signed versions. The causal contexts of `sources` have no signature, and are ignored: a version
+ * is dropped only for a later one that remains in the record.
+ */
+export function joinSigned(key: string, candidates: readonly Version[], sources: readonly StoreRecord[]): StoreRecord {
+  const replaced = new Map<number, HybridTimestamp>()
+  const isReplaced = (stamp: HybridTimestamp): boolean =>
+    replaced.has(stamp.node) && compareTimestamps(stamp, replaced.get(stamp.node) as HybridTimestamp) <= 0
+  const remaining = distinct(candidates).filter(({ stamp, proof }) => {
+    if (isReplaced(stamp)) return false
+    for (const earlier of proof?.replaces ?? []) if (!isReplaced(earlier)) replaced.set(earlier.node, earlier)
+    return true
+  })
+  const keepsAll = remaining.some(({ proof }) => proof?.keepsAll)
+  const stubOf = (loser: Version): Version | [] => (loser.dependencies ? { ...loser, value: undefined } : [])
+  const versions = keepsAll ? remaining : remaining.flatMap((version, i) => (i === 0 ? version : stubOf(version)))
+  const seen = latestByClock(versions.flatMap(contextOf))
+  return { key, versions, seen, keepsAll, replacedUntilMs: replacedUntil(versions, sources) }
+}
+
+/**
+ * Returns a record with one more write.
+ * @param latest - The new version, which must be later than all existing ones.
+ * @param keepsAll - Whether the key's conflict policy keeps concurrent values. A record that has done so continues to.
+ * @param seen - The writes that it replaces. Default: all existing ones.
+ */
+export function applyWrite(
+  before: StoreRecord | undefined,
+  key: string,
+  latest: Version,
+  keepsAll: boolean,
+  seen: readonly HybridTimestamp[] = before?.seen ?? [],
+): StoreRecord {
+  const versions = [latest]
+  if (before === undefined) return { key, versions, seen: [latest.stamp], keepsAll, replacedUntilMs: 0 }
+  if (!keepsAll && !before.keepsAll && !hasDependencies(before))
+    return { key, versions, seen: [latest.stamp], keepsAll, replacedUntilMs: replacedUntil(versions, [before]) }
+  const others = before.versions.filter(({ stamp }) => !covers(seen, stamp))
+  return recordOf(key, [latest, ...others], [before], keepsAll || before.keepsAll)
+}
+
+/** Returns the versions that a write with the causal context `seen` replaces. Default: all of them. */
+export function replacedIn(before: StoreRecord, seen: readonly HybridTimestamp[] = before.seen): Version[] {
+  return before.versions.filter(({ stamp }) => covers(seen, stamp))
+}
+
+/** Builds a record from `versions`, newest first. Its causal context also covers the writes in `sources`. */
+function recordOf(
+  key: string,
+  versions: readonly Version[],
+  sources: readonly StoreRecord[],
+  keepsAll: boolean,
+): StoreRecord {
+  const kept = keepsAll ? versions : withStubs(versions)
+  const known = sources.flatMap((source) => (keepsAll ? source.seen : retainedContext(source)))
+  const seen = latestByClock([...kept.map(({ stamp }) => stamp), ...known])
+  return { key, versions: kept, seen, keepsAll, replacedUntilMs: replacedUntil(kept, sources) }
+}
+
+/** Computes {@link StoreRecord.replacedUntilMs} for the versions that remain of some records. */
+function replacedUntil(kept: readonly Version[], sources: readonly StoreRecord[]): number {
+  let untilMs = 0
+  for (const source of sources) untilMs = Math.max(untilMs, source.replacedUntilMs, lastExpiry(source.versions))
+  return untilMs > lastExpiry(kept) ? untilMs : 0
+}
+
+/** Returns the time at which the last of some versions expires. */
+export function lastExpiry(versions: readonly Version[]): number {
+  let last = 0
+  for (const { untilMs } of versions) last = Math.max(last, untilMs)
+  return last
+}
+
+/**
+ * Under last-writer-wins, keeps losing versions as valueless stubs that carry their dependencies, until a write that
+ * has observed them replaces them. A record that depends on a losing version must still wait for those dependencies.
+ */
+function withStubs([latest, ...others]: readonly Version[]): Version[] {
+  const stubs = others.flatMap(({ stamp, dependencies }) =>
+    dependencies === undefined ? [] : { stamp, untilMs: stamp.wallMs + 1, value: undefined, dependencies },
+  )
+  return latest === undefined ? stubs : [latest, ...stubs]
+}
+
+/** Returns the causal context to keep under last-writer-wins, where writes without dependencies leave no trace. */
+function retainedContext({ versions, seen }: StoreRecord): HybridTimestamp[] {
+  if (!hasDependencies({ versions })) return []
+  const plain = versions.filter(({ dependencies }) => dependencies === undefined)
+  return seen.filter((stamp) => !includesWrite(plain, stamp))
+}
+
+/** Returns the versions of `record` that `other` has not replaced. */
+function survivingVersions(record: EncodedRecord, other: EncodedRecord): Version[] {
+  return record.versions.filter(({ stamp }) => includesWrite(other.versions, stamp) || !hasSeen(other, stamp))
+}
+
+/** Sorts versions newest first and removes duplicates, of which one may have lost its expired value. */
+function distinct(versions: readonly Version[]): Version[] {
+  const sorted = [...versions].sort((a, b) => compareVersions(b, a))
+  return sorted.filter(({ stamp }, i) => i === 0 || compareTimestamps((sorted[i - 1] as Version).stamp, stamp) !== 0)
+}

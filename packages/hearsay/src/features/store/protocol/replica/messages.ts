@@ -1,0 +1,121 @@
+import type { Message } from '../../../../core/message.ts'
+import type { EncodedHistory } from './deletion-history.ts'
+import type { KeyRange } from './keys.ts'
+import type { Fingerprint } from './range-index.ts'
+
+/** The tags of the store replica messages. */
+export const STORE_TAGS = {
+  push: 0,
+  pushAck: 1,
+  summarize: 2,
+  summary: 3,
+  fetch: 4,
+  page: 5,
+  pull: 6,
+  pulled: 7,
+  obsolete: 8,
+  unavailable: 9,
+} as const
+
+/** The limits on the lists in one message. */
+export const MAX_ITEMS = { ranges: 256, ids: 8192, records: 8192 } as const
+
+/** The receiver's task for pushed records, besides storing them. */
+export const FORWARDING = {
+  /** Nothing: the sender has sent them to all peers in the region. */
+  none: 0,
+  /** Forwards the new ones to a few random peers in its region. */
+  gossip: 1,
+  /** Distributes them in its region, of which it is the only recipient. */
+  region: 2,
+} as const
+
+/** A request, or the response that repeats its id. */
+interface Exchange extends Message {
+  readonly requestId: number
+}
+
+/** Pushes records that are new to the sender. `requestId` is 0 unless the sender wants an acknowledgment. */
+export interface RecordPush extends Exchange {
+  readonly tag: typeof STORE_TAGS.push
+  /** One of {@link FORWARDING}. */
+  readonly forwarding: number
+  readonly records: readonly Uint8Array[]
+}
+
+/** Responds to a push once it is durable, or to a {@link PullRequest} once the comparison is over. */
+export interface Confirmation extends Exchange {
+  readonly tag: typeof STORE_TAGS.pushAck | typeof STORE_TAGS.pulled
+  /** Whether the sender now holds all the records, and is not about to leave. */
+  readonly isStored: boolean
+}
+
+/** Requests the fingerprints of ascending, disjoint ranges. */
+export interface SummaryRequest extends Exchange {
+  readonly tag: typeof STORE_TAGS.summarize
+  readonly ranges: readonly KeyRange[]
+  readonly wantsHistory: boolean
+}
+
+/** A replica's deletion history, with its wall-clock time and its `FirstSync.partialUntilMs`. */
+export interface PeerHistory extends EncodedHistory {
+  readonly wallMs: number
+  readonly partialUntilMs: number
+}
+
+/** The response to a {@link SummaryRequest}. */
+export interface Summary extends Exchange {
+  readonly tag: typeof STORE_TAGS.summary
+  readonly fingerprints: readonly Fingerprint[]
+  /** Present if it was requested. */
+  readonly history?: PeerHistory | undefined
+}
+
+/** A range, with the ids of the records that the requester has in it. */
+export interface FetchRange extends KeyRange {
+  readonly ids: readonly number[]
+}
+
+/** Requests the records in ascending, disjoint ranges, except those with the listed ids. */
+export interface FetchRequest extends Exchange {
+  readonly tag: typeof STORE_TAGS.fetch
+  readonly ranges: readonly FetchRange[]
+}
+
+/** The response to a {@link FetchRequest}. */
+export interface RecordPage extends Exchange {
+  readonly tag: typeof STORE_TAGS.page
+  readonly records: readonly Uint8Array[]
+  /** The listed ids that the sender did not find. It has not looked for those from `endKey` on. */
+  readonly missingIds: readonly number[]
+  /** The first key that did not fit in the page. Empty if the page covers all requested ranges. */
+  readonly endKey: string
+}
+
+/** Asks the receiver to compare with the sender now, and to confirm when it has all of the sender's records. */
+export interface PullRequest extends Exchange {
+  readonly tag: typeof STORE_TAGS.pull
+}
+
+/** Rejects records that may have been deleted long ago. The receiver moves them to its quarantine. */
+export interface ObsoleteNotice extends Message {
+  readonly tag: typeof STORE_TAGS.obsolete
+  readonly keys: readonly { readonly key: string; readonly id: number }[]
+}
+
+/** Refuses a request, because the sender is still indexing its records. */
+export interface Unavailable extends Exchange {
+  readonly tag: typeof STORE_TAGS.unavailable
+}
+
+/** Any message that a store replica sends. */
+export type StoreMessage =
+  | RecordPush
+  | Confirmation
+  | SummaryRequest
+  | Summary
+  | FetchRequest
+  | RecordPage
+  | PullRequest
+  | ObsoleteNotice
+  | Unavailable

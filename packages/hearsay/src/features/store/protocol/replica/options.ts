@@ -1,0 +1,76 @@
+import { resolveNumericOptions, type NumberRange } from '../../../../base/numeric-options.ts'
+import type { Overrides } from '../../../../base/overrides.ts'
+
+/** The numeric store options. `tombstoneMs`, `maxValueBytes`, `maxKeys` and `causalMs` should be equal on all nodes. */
+export interface StoreOptions {
+  /** Interval between anti-entropy comparisons with a random peer, in milliseconds. Default: 1000. */
+  readonly periodMs: number
+  /**
+   * The number of peers to which a new record is forwarded in a region with more than 8 times as many replicas. With
+   * fewer, the writer sends it to all of them. 0 turns pushing off. Default: 4, which leaves about 2% to anti-entropy.
+   */
+  readonly fanout: number
+  /** Average outbound bandwidth limit in bytes per second. Default: 128 MiB, about a gigabit link. */
+  readonly bytesPerSecond: number
+  /** Average outbound bandwidth limit to each other region, in bytes per second. Default: 8 MiB. */
+  readonly regionBytesPerSecond: number
+  /**
+   * How long a deletion is remembered, in milliseconds. A replica that was away for longer moves the keys that may have
+   * been deleted to its quarantine. Default: 31 days. Strict mode has no quarantine, so such keys return, and
+   * the default is the maximum of ten years.
+   */
+  readonly tombstoneMs: number
+  /** Maximum value size in bytes, up to 4 MiB. Default: 1 MiB. */
+  readonly maxValueBytes: number
+  /** Maximum number of keys that have a value. Deleted and expired keys do not count. Default: ten million. */
+  readonly maxKeys: number
+  /**
+   * How long sessions enforce a causal dependency, in milliseconds. After a longer partition, sessions may see a write
+   * before its dependencies. A lost dependency hides its dependents for this long. Default: ten minutes, longer than
+   * most partitions.
+   */
+  readonly causalMs: number
+  /** The difference between two nodes' clocks that causes a warning, in milliseconds. Default: 60,000. */
+  readonly maxClockSkewMs: number
+}
+
+const DAY_MS = 86_400_000
+
+/** The largest `tombstoneMs`, and its default in strict mode. */
+export const MAX_TOMBSTONE_MS: number = 3650 * DAY_MS
+/** The largest `maxValueBytes`. */
+export const MAX_VALUE_BYTES = 0x400000
+/** The largest record that a write may create, with all its concurrent values. */
+export const MAX_RECORD_BYTES: number = 3 * MAX_VALUE_BYTES
+/** The largest record that a merge may create. A larger one could not be sent. */
+export const MAX_MERGED_BYTES: number = 2 * MAX_RECORD_BYTES
+
+/** The default store options. */
+export const STORE_DEFAULTS: StoreOptions = {
+  periodMs: 1000,
+  fanout: 4,
+  bytesPerSecond: 134_217_728,
+  regionBytesPerSecond: 8_388_608,
+  tombstoneMs: 31 * DAY_MS,
+  maxValueBytes: 1_048_576,
+  maxKeys: 10_000_000,
+  causalMs: 600_000,
+  maxClockSkewMs: 60_000,
+}
+
+const LIMITS: Record<keyof StoreOptions, NumberRange> = {
+  periodMs: { min: 1, max: DAY_MS },
+  fanout: { min: 0, max: 64, integer: true },
+  bytesPerSecond: { min: 1000, max: Number.MAX_SAFE_INTEGER },
+  regionBytesPerSecond: { min: 1000, max: Number.MAX_SAFE_INTEGER },
+  tombstoneMs: { min: 1000, max: MAX_TOMBSTONE_MS, integer: true },
+  maxValueBytes: { min: 0, max: MAX_VALUE_BYTES, integer: true },
+  maxKeys: { min: 1, max: 1_000_000_000, integer: true },
+  causalMs: { min: 1, max: DAY_MS, integer: true },
+  maxClockSkewMs: { min: 0, max: DAY_MS },
+}
+
+/** Applies the defaults and validates the options. @throws {OptionError} For the first invalid or unknown option. */
+export function storeOptions(overrides: Overrides<StoreOptions>): StoreOptions {
+  return resolveNumericOptions('store', STORE_DEFAULTS, LIMITS, overrides)
+}

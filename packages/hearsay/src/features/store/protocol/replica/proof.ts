@@ -1,0 +1,42 @@
+import { type HybridTimestamp, readTimestamp, writeTimestamp } from '../../../../replication/clocks/timestamp.ts'
+import { ByteReader } from '../../../../base/encoding/byte-reader.ts'
+import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
+
+/** The proof that a version carries in strict mode, so that it can be verified apart from the other versions of its record. */
+export interface WriteProof {
+  readonly writer: string
+  /** Whether the write keeps the concurrent versions that it does not replace. */
+  readonly keepsAll: boolean
+  /** For each clock, the latest write that this one replaces, directly or not. */
+  readonly replaces: readonly HybridTimestamp[]
+  /** The hash of the value, which remains when the value is dropped. Empty for a deletion. */
+  readonly digest: Uint8Array
+  /** Empty until the write's batch is signed. */
+  readonly signature: Uint8Array
+}
+
+/** Writes the fields of a proof that its signature covers. */
+export function writeSignedFields({ writer, keepsAll, replaces, digest }: WriteProof, out: ByteWriter): void {
+  out.text(writer)
+  out.byte(Number(keepsAll))
+  out.integer(replaces.length)
+  for (const stamp of replaces) writeTimestamp(stamp, out)
+  out.bytes(digest)
+}
+
+/** Encodes a proof. */
+export function encodeProof(proof: WriteProof): Uint8Array {
+  const out = new ByteWriter()
+  writeSignedFields(proof, out)
+  out.bytes(proof.signature)
+  return out.toBytes()
+}
+
+/** @throws {DecodeError} */
+export function decodeProof(bytes: Uint8Array = new Uint8Array(0)): WriteProof {
+  const from = new ByteReader(bytes)
+  const view = (label: string): Uint8Array => from.raw(label, from.count(label))
+  const [writer, keepsAll] = [from.text('the writer'), from.byte('a flag') > 0]
+  const replaces = Array.from({ length: from.count('replaced writes') }, () => readTimestamp(from))
+  return { writer, keepsAll, replaces, digest: view('hash bytes'), signature: view('signature bytes') }
+}

@@ -1,0 +1,62 @@
+import type { Env, PeerId } from '../../../../core/env.ts'
+import type { Bandwidth } from './bandwidth.ts'
+import { type Confirmation, STORE_TAGS, type StoreMessage } from './messages.ts'
+
+/** A request fails if the peer has sent nothing for this long. */
+const TIMEOUT_MS = 5000
+
+interface PendingPull {
+  readonly peer: PeerId
+  readonly callback: (isStored: boolean) => void
+  activeAt: number
+}
+
+/** Asks peers to fetch everything that this replica has, and waits for them to confirm that they have stored it. */
+export class PullRequests {
+  readonly #env: Env<StoreMessage>
+  readonly #bandwidth: Bandwidth
+  readonly #timer: number
+  readonly #pending = new Map<number, PendingPull>()
+
+  /** @param timer - The timer kind for which the owner must call {@link onTimer}. */
+  constructor(env: Env<StoreMessage>, bandwidth: Bandwidth, timer: number) {
+    this.#env = env
+    this.#bandwidth = bandwidth
+    this.#timer = timer
+  }
+
+  /** `callback` gets true once the peer has durably stored every write that was durable here at the time of the call. */
+  request(peer: PeerId, callback: (isStored: boolean) => void): void {
+    const requestId = this.#env.random()
+    this.#pending.set(requestId, { peer, callback, activeAt: this.#env.now() })
+    this.#env.setTimer(TIMEOUT_MS, this.#timer, requestId)
+    this.#bandwidth.send(peer, { tag: STORE_TAGS.pull, requestId })
+  }
+
+  onPulled(from: PeerId, { requestId, isStored }: Confirmation): void {
+    if (this.#pending.get(requestId)?.peer === from) this.#settle(requestId, isStored)
+  }
+
+  /** Extends the timeout, because the peer is comparing with this node. */
+  onActivity(peer: PeerId): void {
+    for (const pending of this.#pending.values()) if (pending.peer === peer) pending.activeAt = this.#env.now()
+  }
+
+  onPeerLost(peer: PeerId): void {
+    for (const [requestId, pending] of [...this.#pending]) if (pending.peer === peer) this.#settle(requestId, false)
+  }
+
+  onTimer(requestId: number): void {
+    const pending = this.#pending.get(requestId)
+    if (pending === undefined) return
+    const leftMs = pending.activeAt + TIMEOUT_MS - this.#env.now()
+    if (leftMs >= 1) this.#env.setTimer(leftMs, this.#timer, requestId)
+    else this.#settle(requestId, false)
+  }
+
+  #settle(requestId: number, isStored: boolean): void {
+    const pending = this.#pending.get(requestId)
+    this.#pending.delete(requestId)
+    pending?.callback(isStored)
+  }
+}

@@ -1,0 +1,57 @@
+import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
+import { DecodeError } from '../../../../base/encoding/decode-error.ts'
+import { METADATA_KEYS } from './keys.ts'
+import { mergeRecords } from './merge.ts'
+import { storedKeys } from './record-table.ts'
+import { decodeRecord, type EncodedRecord } from './record.ts'
+
+const PREFIX = METADATA_KEYS.quarantine
+
+/**
+ * The records that this replica has set aside because they may have been deleted while it was away. They are stored next
+ * to the other records, but are neither read nor replicated. Its methods return the rows for the caller to write.
+ */
+export class Quarantine {
+  readonly #storage: RecordStorage
+  #size = 0
+
+  constructor(storage: RecordStorage) {
+    this.#storage = storage
+    for (const _ of this.keys('')) this.#size++
+  }
+
+  get size(): number {
+    return this.#size
+  }
+
+  /** Yields the keys that start with `prefix`, in order. Rows may be written or removed during the iteration. */
+  *keys(prefix: string): Generator<string> {
+    for (const key of storedKeys(this.#storage, PREFIX + prefix)) {
+      if (!key.startsWith(PREFIX + prefix)) return
+      if (this.#storage.get(key) !== undefined) yield key.slice(PREFIX.length)
+    }
+  }
+
+  /** Returns a key's record, or undefined if there is none or it is corrupt. */
+  read(key: string): EncodedRecord | undefined {
+    const bytes = this.#size === 0 ? undefined : this.#storage.get(PREFIX + key)
+    try {
+      return bytes && decodeRecord(bytes, key)
+    } catch (error) {
+      if (error instanceof DecodeError) return undefined
+      throw error
+    }
+  }
+
+  add(record: EncodedRecord): StorageWrite {
+    const known = this.read(record.key)
+    if (this.#storage.get(PREFIX + record.key) === undefined) this.#size++
+    return [PREFIX + record.key, (known === undefined ? record : mergeRecords(known, record)).bytes]
+  }
+
+  /** @param key - Must be in the quarantine. */
+  remove(key: string): StorageWrite {
+    this.#size--
+    return [PREFIX + key, undefined]
+  }
+}

@@ -1,0 +1,278 @@
+import { hashText } from '../../../../base/text-hash.ts'
+import { FIRST_KEY, isBelow, type KeyRange } from './keys.ts'
+import { type EncodedRecord, hasValue } from './record.ts'
+
+/** Summarizes a set of records. Equal sets have equal fingerprints. */
+export interface Fingerprint {
+  readonly count: number
+  /** The sum of the record ids, modulo 2^52. */
+  readonly sum: number
+}
+
+const SUM_MODULUS = 0x10000000000000
+
+/** A fingerprint that is updated as records come and go. */
+export class Totals implements Fingerprint {
+  count = 0
+  sum = 0
+  /** The number of records that have a value. */
+  live = 0
+
+  add(record: EncodedRecord): void {
+    this.count++
+    this.sum = addIds(this.sum, record.id)
+    if (hasValue(record)) this.live++
+  }
+
+  remove(record: EncodedRecord): void {
+    this.count--
+    this.sum = addIds(this.sum, SUM_MODULUS - record.id)
+    if (hasValue(record)) this.live--
+  }
+
+  include({ count, sum, live }: Totals): void {
+    this.count += count
+    this.sum = addIds(this.sum, sum)
+    this.live += live
+  }
+}
+
+function addIds(a: number, b: number): number {
+  return a + b >= SUM_MODULUS ? a + b - SUM_MODULUS : a + b
+}
+
+/** The records from one key up to the start of the next segment. */
+class Segment extends Totals {
+  readonly from: string
+  /** No record in the segment has an earlier deadline. */
+  deadline = Number.POSITIVE_INFINITY
+  /** Whether the segment may contain a record that should start a segment of its own. */
+  needsSplit = false
+
+  constructor(from: string) {
+    super()
+    this.from = from
+  }
+}
+
+/** The dependencies of a {@link RangeIndex}. */
+export interface RangeIndexHost {
+  /** Yields the intact records in a range, in key order. */
+  scan(range: KeyRange): Iterable<EncodedRecord>
+  deadlineOf(record: EncodedRecord): number
+}
+
+/** One key in 32 starts a segment. */
+const BOUNDARY_BITS = 5
+/** A larger record starts a segment too, so that scanning a segment never reads many of them. */
+const LARGE_RECORD_BYTES = 16_384
+/** A segment that needs a split is left alone until it is queried or has this many records, to share the scan. */
+const SPLIT_RECORDS = 128
+/** A segment is split at this size even without a boundary, which takes chosen keys. */
+const MAX_SEGMENT_RECORDS = 512
+
+/**
+ * Computes the fingerprint of any key range, and finds the records that expire, with about 5 bytes of memory per key. It
+ * keeps totals for segments of 32 keys on average, and scans the storage for anything finer. A segment starts at a key
+ * whose hash has a certain form, so replicas choose the same boundaries and rarely need such a scan.
+ *
+ * The index is not persisted. It is built by {@link load}, in steps, while the store is already in use.
+ */
+export class RangeIndex {
+  readonly #host: RangeIndexHost
+  #segments = [new Segment(FIRST_KEY)]
+  /** The index covers the keys below this one. Empty once it covers all keys. */
+  #loadedTo = FIRST_KEY
+  /** No key in the index is higher. */
+  #lastKey = ''
+  #deadline = Number.POSITIVE_INFINITY
+  readonly #oversized = new Set<Segment>()
+
+  constructor(host: RangeIndexHost) {
+    this.#host = host
+  }
+
+  get isLoaded(): boolean {
+    return this.#loadedTo === ''
+  }
+
+  /** Returns whether a key is known to be higher than all keys, as each key of a first sync is. */
+  isPastEnd(key: string): boolean {
+    return key > this.#lastKey && this.isLoaded
+  }
+
+  /** Indexes the next records, until about `budget` bytes have been read. Calls `visit` for each. */
+  load(budget: number, visit: (record: EncodedRecord) => void): void {
+    let left = budget
+    for (const record of this.#host.scan({ from: this.#loadedTo, to: '' })) {
+      if (left <= 0) {
+        this.#loadedTo = record.key
+        return
+      }
+      left -= record.bytes.length + 128
+      this.#append(this.#segments, record)
+      this.#lastKey = record.key
+      visit(record)
+    }
+    this.#loadedTo = ''
+  }
+
+  /** Applies a change. Call {@link finishUpdates} once the storage has all changes of the batch. */
+  update(key: string, before: EncodedRecord | undefined, after: EncodedRecord | undefined): void {
+    if (!isBelow(key, this.#loadedTo)) return
+    if (key > this.#lastKey && after !== undefined) {
+      this.#lastKey = key
+      return this.#append(this.#segments, after)
+    }
+    const index = this.#indexOf(key)
+    const segment = this.#segments[index] as Segment
+    if (before !== undefined) segment.remove(before)
+    if (after === undefined) {
+      if (segment.from === key && index > 0) this.#mergeWithPrevious(index)
+      return
+    }
+    this.#add(segment, after)
+    if (segment.from !== key && (before === undefined ? isBoundary(after) : isLarge(after))) segment.needsSplit = true
+    const maxRecords = isLarge(after) ? 0 : SPLIT_RECORDS
+    if (segment.count > (segment.needsSplit ? maxRecords : MAX_SEGMENT_RECORDS)) this.#oversized.add(segment)
+  }
+
+  /** Splits the segments that have grown too large. */
+  finishUpdates(): void {
+    if (this.#oversized.size === 0) return
+    for (const { from } of this.#oversized) this.refresh(from)
+    this.#oversized.clear()
+  }
+
+  /** Recomputes the segment of a key from the storage. */
+  refresh(key: string): void {
+    if (isBelow(key, this.#loadedTo)) this.#rebuild(this.#indexOf(key))
+  }
+
+  /** Returns the totals of the records in a range. The index must be loaded. */
+  totalsOf({ from, to }: KeyRange): Totals {
+    const totals = new Totals()
+    if (to !== '') this.#splitAt(to)
+    const first = this.#splitAt(from)
+    const last = to === '' ? this.#segments.length - 1 : this.#indexOf(to)
+    for (let index = first; index <= last; index++) {
+      const segment = this.#segments[index] as Segment
+      const isInner = index > first && index < last
+      if (isInner || (segment.from >= from && this.#endsWithin(index, to))) totals.include(segment)
+      else if (isBelow(segment.from, to))
+        for (const record of this.#host.scan(this.#clip(index, { from, to }))) totals.add(record)
+    }
+    return totals
+  }
+
+  /** Divides a range at segment boundaries into at most `parts` ranges. Returns one range if it has no boundary. */
+  divide({ from, to }: KeyRange, parts: number): KeyRange[] {
+    const first = this.#splitAt(from)
+    let last = to === '' ? this.#segments.length - 1 : this.#indexOf(to)
+    if (this.#segments[last]?.from === to) last--
+    const step = Math.ceil((last - first + 1) / parts)
+    const bounds = [from]
+    for (let index = first + step; index <= last; index += step) bounds.push((this.#segments[index] as Segment).from)
+    return bounds.map((bound, i) => ({ from: bound, to: bounds[i + 1] ?? to }))
+  }
+
+  /** Whether a record's deadline may have passed. */
+  hasDue(nowMs: number): boolean {
+    return this.#deadline <= nowMs
+  }
+
+  /** Makes {@link visitDue} look at all records again. */
+  resetDeadlines(): void {
+    for (const segment of this.#segments) segment.deadline = 0
+    this.#deadline = 0
+  }
+
+  /**
+   * Visits the ranges in which a record's deadline has passed, until they add up to about `budget` records.
+   * @param visit - Returns the next deadline in the range, apart from the records that the caller is about to replace.
+   */
+  visitDue(nowMs: number, budget: number, visit: (range: KeyRange) => number): void {
+    let left = budget
+    this.#deadline = Number.POSITIVE_INFINITY
+    for (let index = 0; index < this.#segments.length; index++) {
+      const segment = this.#segments[index] as Segment
+      if (segment.deadline <= nowMs && left > 0) {
+        left -= segment.count + 1
+        segment.deadline = visit(this.#rangeOf(index))
+      }
+      this.#deadline = Math.min(this.#deadline, segment.deadline)
+    }
+  }
+
+  /** Returns the index of the segment that contains a key. */
+  #indexOf(key: string): number {
+    let [low, high] = [0, this.#segments.length - 1]
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1
+      if ((this.#segments[middle] as Segment).from <= key) low = middle
+      else high = middle - 1
+    }
+    return low
+  }
+
+  /** Like `#indexOf`, but first performs the segment's pending split. */
+  #splitAt(key: string): number {
+    const index = this.#indexOf(key)
+    if (!(this.#segments[index] as Segment).needsSplit) return index
+    this.#rebuild(index)
+    return this.#indexOf(key)
+  }
+
+  #rangeOf(index: number): KeyRange {
+    return { from: (this.#segments[index] as Segment).from, to: this.#segments[index + 1]?.from ?? this.#loadedTo }
+  }
+
+  #endsWithin(index: number, to: string): boolean {
+    const end = this.#rangeOf(index).to
+    return to === '' || (end !== '' && end <= to)
+  }
+
+  #clip(index: number, range: KeyRange): KeyRange {
+    const { from, to } = this.#rangeOf(index)
+    return { from: from > range.from ? from : range.from, to: this.#endsWithin(index, range.to) ? to : range.to }
+  }
+
+  #rebuild(index: number): void {
+    const range = this.#rangeOf(index)
+    const segments = [new Segment(range.from)]
+    for (const record of this.#host.scan(range)) this.#append(segments, record)
+    if (segments.length < 1000) this.#segments.splice(index, 1, ...segments)
+    else this.#segments = [...this.#segments.slice(0, index), ...segments, ...this.#segments.slice(index + 1)]
+  }
+
+  /** Adds a record whose key is higher than all keys in `segments`. */
+  #append(segments: Segment[], record: EncodedRecord): void {
+    let segment = segments[segments.length - 1] as Segment
+    if (segment.from !== record.key && (segment.count >= MAX_SEGMENT_RECORDS / 2 || isBoundary(record)))
+      segments.push((segment = new Segment(record.key)))
+    this.#add(segment, record)
+  }
+
+  #add(segment: Segment, record: EncodedRecord): void {
+    segment.add(record)
+    segment.deadline = Math.min(segment.deadline, this.#host.deadlineOf(record))
+    this.#deadline = Math.min(this.#deadline, segment.deadline)
+  }
+
+  #mergeWithPrevious(index: number): void {
+    const [removed] = this.#segments.splice(index, 1) as [Segment]
+    const previous = this.#segments[index - 1] as Segment
+    previous.include(removed)
+    previous.deadline = Math.min(previous.deadline, removed.deadline)
+    previous.needsSplit ||= removed.needsSplit
+    if (previous.count > MAX_SEGMENT_RECORDS) this.#oversized.add(previous)
+  }
+}
+
+function isBoundary(record: EncodedRecord): boolean {
+  return Math.imul(hashText(record.key), 0x9e3779b1) >>> (32 - BOUNDARY_BITS) === 0 || isLarge(record)
+}
+
+function isLarge({ bytes }: EncodedRecord): boolean {
+  return bytes.length > LARGE_RECORD_BYTES
+}

@@ -1,0 +1,128 @@
+import type { Env, PeerId } from '../../../../core/env.ts'
+import { type Bandwidth, MIN_LEVELS } from './bandwidth.ts'
+import { checksumOf } from './checksum.ts'
+import type { KeyRange } from './keys.ts'
+import {
+  type FetchRequest,
+  MAX_ITEMS,
+  type RecordPage,
+  STORE_TAGS,
+  type StoreMessage,
+  type Summary,
+  type SummaryRequest,
+} from './messages.ts'
+import type { RecordTable } from './record-table.ts'
+
+/** The dependencies of a {@link RangeServer}. */
+export interface RangeServerHost {
+  readonly records: RecordTable
+  readonly bandwidth: Bandwidth
+  /** The timer kind for which the owner must call {@link RangeServer.onTimer}. */
+  readonly timer: number
+  readonly wallMs: () => number
+  readonly isStorageFailing: () => boolean
+  readonly maxPageRecords: number
+  readonly onInvalidMessage: (from: PeerId, reason: string) => void
+}
+
+/** A page ends after reading this much, even if the requester had all of it. */
+const MAX_SCANNED_BYTES = 16_777_216
+
+/**
+ * Responds to the requests of a peer's comparison. It keeps no state between them. A response is sent once everything
+ * in it is durable, and pages wait for the bandwidth budget in the order of their requests.
+ */
+export class RangeServer {
+  readonly #env: Env<StoreMessage>
+  readonly #host: RangeServerHost
+  /** A peer has at most one request outstanding. */
+  readonly #waiting = new Map<PeerId, FetchRequest>()
+  #isTimerSet = false
+
+  constructor(env: Env<StoreMessage>, host: RangeServerHost) {
+    this.#env = env
+    this.#host = host
+  }
+
+  onRequest(from: PeerId, request: SummaryRequest | FetchRequest): void {
+    const { records, bandwidth, onInvalidMessage } = this.#host
+    if (!areAscending(request.ranges)) return onInvalidMessage(from, 'the requested ranges are not in order')
+    if (!records.index.isLoaded) bandwidth.send(from, { tag: STORE_TAGS.unavailable, requestId: request.requestId })
+    else if (request.tag === STORE_TAGS.summarize) this.#respond(from, this.#summarize(request))
+    else {
+      this.#waiting.set(from, request)
+      this.#serve()
+    }
+  }
+
+  onTimer(): void {
+    this.#isTimerSet = false
+    this.#serve()
+  }
+
+  onPeerLost(peer: PeerId): void {
+    this.#waiting.delete(peer)
+  }
+
+  #summarize({ requestId, ranges, wantsHistory }: SummaryRequest): Summary {
+    const { records, wallMs } = this.#host
+    const fingerprints = ranges.map((range) => {
+      const { count, sum } = records.totalsOf(range)
+      return { count, sum }
+    })
+    const summary = { tag: STORE_TAGS.summary, requestId, fingerprints }
+    if (!wantsHistory) return summary
+    const { partialUntilMs } = records.firstSync
+    return { ...summary, history: { ...records.history.encode(), wallMs: wallMs(), partialUntilMs } }
+  }
+
+  #serve(): void {
+    const { bandwidth, timer } = this.#host
+    let waitMs = Number.POSITIVE_INFINITY
+    for (const [peer, request] of this.#waiting) {
+      const level = bandwidth.levelFor(peer)
+      if (level <= MIN_LEVELS.repair) waitMs = Math.min(waitMs, 1 + 1000 * (MIN_LEVELS.repair - level))
+      else {
+        this.#waiting.delete(peer)
+        this.#respond(peer, this.#readPage(request, bandwidth.pageBytesFor(peer)))
+      }
+    }
+    if (this.#waiting.size === 0 || this.#isTimerSet) return
+    this.#isTimerSet = true
+    this.#env.setTimer(waitMs, timer, 0)
+  }
+
+  #readPage({ requestId, ranges }: FetchRequest, maxBytes: number): RecordPage {
+    const records: Uint8Array[] = []
+    const missing = new Set(ranges.flatMap(({ ids }) => ids))
+    const page = (endKey: string): RecordPage => {
+      const missingIds = [...missing].slice(0, MAX_ITEMS.ids)
+      return { tag: STORE_TAGS.page, requestId, records, missingIds, endKey }
+    }
+    let [size, scanned] = [0, 0]
+    for (const range of ranges) {
+      for (const [key, bytes] of this.#host.records.scanBytes(range)) {
+        if (size >= maxBytes || scanned >= MAX_SCANNED_BYTES || records.length === this.#host.maxPageRecords)
+          return page(key)
+        scanned += bytes.length
+        if (missing.size > 0 && missing.delete(checksumOf(bytes))) continue
+        records.push(bytes)
+        size += bytes.length
+      }
+    }
+    return page('')
+  }
+
+  #respond(to: PeerId, response: StoreMessage): void {
+    const send = (): void => void this.#host.bandwidth.send(to, response)
+    if (this.#host.isStorageFailing()) send()
+    else this.#host.records.whenFlushed(send)
+  }
+}
+
+function areAscending(ranges: readonly KeyRange[]): boolean {
+  return ranges.every(({ from, to }, i) => {
+    const next = ranges[i + 1]
+    return to === '' ? next === undefined : from < to && (next === undefined || to <= next.from)
+  })
+}

@@ -1,0 +1,115 @@
+import { MAX_FUTURE_MS } from '../../../../replication/clocks/timestamp.ts'
+import { DecodeError } from '../../../../base/encoding/decode-error.ts'
+import { isKey } from './keys.ts'
+import { mergeRecords } from './merge.ts'
+import { MAX_MERGED_BYTES, MAX_VALUE_BYTES } from './options.ts'
+import { decodeRecord, type EncodedRecord, hasValue, MAX_VERSIONS, peekKey } from './record.ts'
+import type { Rejection } from './record-signatures.ts'
+import type { Change, RecordTable } from './record-table.ts'
+import { hasSeen } from './version.ts'
+
+/**
+ * A replica accepts this many times `maxKeys` from its peers. Each side of a partition may fill the store, and both must
+ * still converge.
+ */
+const RECEIVED_KEYS_FACTOR = 4
+
+/** The changes that a batch of received records would make. Nothing has been written yet. */
+export interface Reception {
+  /** The records that were valid. */
+  readonly received: readonly EncodedRecord[]
+  readonly changes: readonly Change[]
+  /** The records that were ignored because they may have been deleted long ago. */
+  readonly obsolete: readonly EncodedRecord[]
+  /** When the earliest of the received values expired, by this node's clock. Infinity if none has. */
+  readonly firstExpiryMs: number
+  /** The records that were corrupt, invalid or over a limit. */
+  readonly rejected: readonly (Rejection & { readonly key: string | undefined })[]
+}
+
+/** Validates received records, and merges them with the local ones. It stops at a forged one. */
+export function receiveRecords(
+  table: RecordTable,
+  records: readonly Uint8Array[],
+  { nowMs, maxKeys }: { readonly nowMs: number; readonly maxKeys: number },
+  verify?: (record: EncodedRecord) => EncodedRecord | Rejection,
+): Reception {
+  const [received, obsolete]: [EncodedRecord[], EncodedRecord[]] = [[], []]
+  const rejected: Reception['rejected'][number][] = []
+  const changes = new Map<string, Change>()
+  let firstExpiryMs = Number.POSITIVE_INFINITY
+  let room = RECEIVED_KEYS_FACTOR * maxKeys - table.totals.live
+  for (const bytes of records) {
+    const decoded = decodeReceived(bytes, nowMs)
+    const theirs = typeof decoded === 'string' ? { reason: decoded } : (verify?.(decoded) ?? decoded)
+    if ('reason' in theirs) {
+      rejected.push({ key: peekKey(bytes), ...theirs })
+      if (theirs.signature === 'invalid') break
+      continue
+    }
+    received.push(theirs)
+    for (const { value, untilMs } of theirs.versions)
+      if (untilMs <= nowMs && value !== undefined) firstExpiryMs = Math.min(firstExpiryMs, untilMs)
+    const { key } = theirs
+    const earlier = changes.get(key)
+    const ours = earlier === undefined ? table.read(key) : earlier.after
+    if (mayBeDeleted(table, ours, theirs, nowMs)) {
+      obsolete.push(theirs)
+      continue
+    }
+    const after = merge(table, ours, theirs, nowMs)
+    if (after === ours || after?.id === ours?.id) continue
+    const isNewKey = after !== undefined && hasValue(after) && (ours === undefined || !hasValue(ours))
+    if (after !== undefined && after.versions.length > MAX_VERSIONS)
+      rejected.push({ key, reason: `the key would have more than ${MAX_VERSIONS} concurrent values` })
+    else if (after !== undefined && after.bytes.length > MAX_MERGED_BYTES)
+      rejected.push({ key, reason: `the key would have more than ${MAX_MERGED_BYTES} bytes of concurrent values` })
+    else if (isNewKey && room-- <= 0)
+      rejected.push({ key, reason: `the store has ${RECEIVED_KEYS_FACTOR} times as many keys as maxKeys (${maxKeys})` })
+    else changes.set(key, { key, before: earlier === undefined ? ours : earlier.before, after })
+  }
+  return { received, changes: [...changes.values()], obsolete, firstExpiryMs, rejected }
+}
+
+function merge(
+  table: RecordTable,
+  ours: EncodedRecord | undefined,
+  theirs: EncodedRecord,
+  nowMs: number,
+): EncodedRecord | undefined {
+  if (ours === undefined) return table.asOf(theirs, nowMs)
+  const merged = mergeRecords(ours, theirs)
+  if (merged !== ours) table.history.onReplaced(ours, merged)
+  if (merged !== theirs) table.history.onReplaced(theirs, merged)
+  return table.asOf(merged, nowMs)
+}
+
+/** Returns whether a record would introduce a value that a purged tombstone may have deleted. */
+export function mayBeDeleted(
+  table: RecordTable,
+  ours: EncodedRecord | undefined,
+  theirs: EncodedRecord,
+  nowMs: number,
+): boolean {
+  if (ours !== undefined && !ours.keepsAll) return false
+  for (const version of theirs.versions) {
+    if (!table.history.mayBeDeleted(version, ours !== undefined) || version.untilMs <= nowMs) continue
+    if (ours === undefined ? !table.isDamaged(theirs.key) : !hasSeen(ours, version.stamp)) return true
+  }
+  return false
+}
+
+/** Returns the record, or the reason why it is invalid. */
+export function decodeReceived(bytes: Uint8Array, nowMs: number): EncodedRecord | string {
+  try {
+    const record = decodeRecord(bytes)
+    if (!isKey(record.key)) return 'its key is invalid'
+    for (const { wallMs } of record.seen)
+      if (wallMs > nowMs + MAX_FUTURE_MS) return 'its timestamp is later than any that a clock issues'
+    for (const { value } of record.versions) if ((value?.length ?? 0) > MAX_VALUE_BYTES) return 'its value is too large'
+    return record
+  } catch (error) {
+    if (error instanceof DecodeError) return error.message
+    throw error
+  }
+}

@@ -1,0 +1,271 @@
+import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
+import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
+import { DecodeError } from '../../../../base/encoding/decode-error.ts'
+import { hasChecksum, readChecked, withChecksum } from './checksum.ts'
+import { DeletionHistory } from './deletion-history.ts'
+import { deadlineOf, neededUntil, purgeTime, withoutExpired } from './expiry.ts'
+import { FirstSync } from './first-sync.ts'
+import { ALL_KEYS, FIRST_KEY, isBelow, type KeyRange, METADATA_KEYS } from './keys.ts'
+import { STORE_DEFAULTS } from './options.ts'
+import { RangeIndex, Totals } from './range-index.ts'
+import { decodeRecord, type EncodedRecord, hasValue, peekExpiry } from './record.ts'
+import { MemoryStorage } from './storage.ts'
+
+/** A change to one key's record. `before` or `after` is undefined if there is no record. */
+export interface Change {
+  readonly key: string
+  readonly before: EncodedRecord | undefined
+  readonly after: EncodedRecord | undefined
+  /** For a session write: the record that sessions see until all of `after` can be revealed. */
+  readonly shown?: EncodedRecord
+}
+
+/** Options for a {@link RecordTable}. */
+export interface RecordTableOptions {
+  /** Undefined keeps the records in memory. */
+  readonly storage: RecordStorage | undefined
+  readonly tombstoneMs: number
+  /** Present in strict mode. The stored records of the `unverified` keys count as corrupt. */
+  readonly strict?: { readonly unverified: Iterable<string> } | undefined
+  /** Called when a stored record turns out to be corrupt. */
+  readonly onDamage: (key: string, reason: string) => void
+}
+
+/** The limits of one page of {@link storedKeys}. */
+const PAGE_RECORDS = 64
+const PAGE_BYTES = 262_144
+/** How many records one call to {@link RecordTable.expire} reads, which takes about 10 ms. */
+const EXPIRY_BUDGET = 8192
+/** When to try again to purge a tombstone that the deletion history still needs. */
+const PURGE_RETRY_MS = 5000
+
+/** This node's records: their storage, their index and their deletion history. */
+export class RecordTable {
+  readonly storage: RecordStorage
+  readonly index: RangeIndex
+  readonly history: DeletionHistory
+  readonly firstSync: FirstSync
+  readonly #options: RecordTableOptions
+  readonly #damaged: Set<string>
+  /** Damaged keys that the index still counts. */
+  readonly #newlyDamaged: string[] = []
+  /** Persisted with each write, so that they are known before the index is loaded. */
+  #totals: Totals
+  #unflushed = 0
+  /** The latest time for which a purge was postponed. */
+  #retryAtMs = 0
+
+  constructor(options: RecordTableOptions) {
+    const { storage = new MemoryStorage(), tombstoneMs, strict } = options
+    this.storage = storage
+    this.#options = options
+    this.#damaged = new Set(strict?.unverified)
+    this.history = new DeletionHistory(storage, tombstoneMs, strict !== undefined)
+    this.firstSync = new FirstSync(storage, strict ? Math.min(tombstoneMs, STORE_DEFAULTS.tombstoneMs) : tombstoneMs)
+    this.index = new RangeIndex({
+      scan: (range) => this.scan(range),
+      deadlineOf: (record) => deadlineOf(record, tombstoneMs),
+    })
+    this.#totals = loadTotals(storage) ?? new Totals()
+  }
+
+  /** The totals of all records. `live` is as of the last expiry pass. */
+  get totals(): Readonly<Totals> {
+    this.dropDamaged()
+    return this.#totals
+  }
+
+  /** Returns the totals of the records in a range. The index must be loaded. */
+  totalsOf(range: KeyRange): Readonly<Totals> {
+    this.dropDamaged()
+    return range.from <= FIRST_KEY && range.to === '' ? this.#totals : this.index.totalsOf(range)
+  }
+
+  /** Indexes about `budget` more bytes of the stored records, and calls `visit` for each. */
+  load(budget: number, visit: (record: EncodedRecord) => void): void {
+    this.index.load(budget, visit)
+    if (this.index.isLoaded) this.#totals = this.index.totalsOf(ALL_KEYS)
+  }
+
+  /** Returns whether a key's stored record is corrupt. Anti-entropy may restore it. */
+  isDamaged(key: string): boolean {
+    return this.#damaged.size > 0 && this.#damaged.has(key)
+  }
+
+  /** Returns a key's record, or undefined if it is absent or corrupt. */
+  read(key: string): EncodedRecord | undefined {
+    const bytes = key < FIRST_KEY || this.index.isPastEnd(key) ? undefined : this.storage.get(key)
+    return bytes && this.#decode(key, bytes)
+  }
+
+  /** Yields the intact records in a range, in key order. Nothing may be written during the iteration. */
+  *scan({ from, to }: KeyRange): Generator<EncodedRecord> {
+    for (const [key, bytes] of this.storage.entries(from < FIRST_KEY ? FIRST_KEY : from)) {
+      if (!isBelow(key, to)) return
+      const record = this.#decode(key, bytes)
+      if (record !== undefined) yield record
+    }
+  }
+
+  /** Like {@link scan}, but only verifies the checksums, which is several times faster than decoding the records. */
+  *scanBytes({ from, to }: KeyRange): Generator<readonly [key: string, bytes: Uint8Array]> {
+    for (const entry of this.storage.entries(from < FIRST_KEY ? FIRST_KEY : from)) {
+      const key = entry[0]
+      if (!isBelow(key, to)) return
+      if (!hasChecksum(entry[1]))
+        this.#decode(key, entry[1]) // reports the damage
+      else if (!this.isDamaged(key)) yield entry
+    }
+  }
+
+  /** Yields the keys that start with `prefix` and follow `after`, in order. The table may be written meanwhile. */
+  *keys(prefix: string, after = ''): Generator<string> {
+    const from = after > prefix ? after : prefix
+    for (const key of storedKeys(this.storage, from < FIRST_KEY ? FIRST_KEY : from)) {
+      if (!key.startsWith(prefix)) return
+      if (key !== after) yield key
+    }
+  }
+
+  /**
+   * Writes changes atomically. They are readable at once.
+   * @param rows - Further rows to write in the same transaction.
+   */
+  write(changes: readonly Change[], onDurable: () => void, rows: StorageWrite[] = []): void {
+    this.dropDamaged()
+    for (const { key, before, after } of changes) {
+      if (this.#damaged.size > 0) this.#damaged.delete(key)
+      if (before !== undefined) this.#totals.remove(before)
+      if (after !== undefined) this.#totals.add(after)
+      if (before !== undefined && after !== undefined) this.history.onReplaced(before, after)
+      this.index.update(key, before, after)
+      rows.push([key, after?.bytes])
+    }
+    if (this.#options.storage !== undefined) {
+      this.history.save(rows)
+      this.firstSync.save(rows)
+      if (changes.length > 0) rows.push([METADATA_KEYS.totals, encodeTotals(this.#totals)])
+    }
+    if (rows.length === 0) return this.whenFlushed(onDurable)
+    this.#unflushed++
+    this.storage.write(rows, () => {
+      this.#unflushed--
+      onDurable()
+    })
+    this.index.finishUpdates()
+  }
+
+  /** Calls `callback` once all earlier writes are durable, possibly synchronously. */
+  whenFlushed(callback: () => void): void {
+    if (this.#unflushed === 0) callback()
+    else this.storage.write([], callback)
+  }
+
+  /** Returns whether {@link expire} may have work to do. If the clock was set back, postponed purges are due again. */
+  hasDue(nowMs: number): boolean {
+    if (nowMs < this.#retryAtMs - 2 * PURGE_RETRY_MS) {
+      this.#retryAtMs = 0
+      this.index.resetDeadlines()
+    }
+    return this.index.hasDue(nowMs)
+  }
+
+  /** Returns some of the changes that are due: values expire, and tombstones are purged. */
+  expire(nowMs: number): Change[] {
+    const changes: Change[] = []
+    this.index.visitDue(nowMs, EXPIRY_BUDGET, ({ from, to }) => {
+      let next = Number.POSITIVE_INFINITY
+      for (const [key, bytes] of this.storage.entries(from)) {
+        if (!isBelow(key, to)) break
+        const expiryMs = peekExpiry(bytes) // most records are not due, and decoding them would be most of the cost
+        next = Math.min(
+          next,
+          expiryMs > nowMs ? expiryMs : this.#expireRecord(this.#decode(key, bytes), nowMs, changes),
+        )
+      }
+      return next
+    })
+    return changes
+  }
+
+  /** Adds a record's change if it is due. Returns when to look at the record again. */
+  #expireRecord(before: EncodedRecord | undefined, nowMs: number, changes: Change[]): number {
+    const deadline = before === undefined ? Number.POSITIVE_INFINITY : deadlineOf(before, this.#options.tombstoneMs)
+    if (before === undefined || deadline > nowMs) return deadline
+    const after = this.asOf(before, nowMs)
+    if (after === before) return (this.#retryAtMs = nowMs + PURGE_RETRY_MS)
+    changes.push({ key: before.key, before, after })
+    return Number.POSITIVE_INFINITY
+  }
+
+  /** Returns what remains of a record at a time: itself, itself without expired values, or nothing. */
+  asOf(record: EncodedRecord, nowMs: number): EncodedRecord | undefined {
+    if (neededUntil(record) <= nowMs) return undefined
+    const current = withoutExpired(record, nowMs)
+    const isDue = !hasValue(current) && purgeTime(current, this.#options.tombstoneMs) <= nowMs
+    if (!isDue || !this.history.mayPurge(current)) return current
+    this.history.onPurged(current)
+    return undefined
+  }
+
+  /** Removes corrupt records from the index, so that anti-entropy fetches them again. Not to be called during a scan. */
+  dropDamaged(): void {
+    if (this.#newlyDamaged.length === 0) return
+    while (this.#newlyDamaged.length > 0) for (const key of this.#newlyDamaged.splice(0)) this.index.refresh(key)
+    if (this.index.isLoaded) this.#totals = this.index.totalsOf(ALL_KEYS)
+  }
+
+  #decode(key: string, bytes: Uint8Array): EncodedRecord | undefined {
+    if (this.isDamaged(key)) return undefined
+    try {
+      return decodeRecord(bytes, key)
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error
+      this.#damaged.add(key)
+      this.#newlyDamaged.push(key)
+      this.#options.onDamage(key, error.message)
+      return undefined
+    }
+  }
+}
+
+/** Yields a storage's keys from `from` on. It reads them page by page, so the storage may be written in between. */
+export function* storedKeys(storage: RecordStorage, from: string): Generator<string> {
+  for (let next: string | undefined = from; next !== undefined; ) {
+    const page: string[] = []
+    const start: string = next
+    let size = 0
+    next = undefined
+    for (const [key, bytes] of storage.entries(start)) {
+      if (page.length === PAGE_RECORDS || size > PAGE_BYTES) {
+        next = key
+        break
+      }
+      page.push(key)
+      size += bytes.length
+    }
+    yield* page
+  }
+}
+
+function encodeTotals({ count, live, sum }: Totals): Uint8Array {
+  const out = new ByteWriter()
+  out.integer(Math.max(0, count))
+  out.integer(Math.max(0, live))
+  out.integer(sum)
+  return withChecksum(out)
+}
+
+function loadTotals(storage: RecordStorage): Totals | undefined {
+  const bytes = storage.get(METADATA_KEYS.totals)
+  return (
+    bytes &&
+    readChecked(bytes, (from) =>
+      Object.assign(new Totals(), {
+        count: from.integer('count'),
+        live: from.integer('live'),
+        sum: from.integer('sum'),
+      }),
+    )
+  )
+}

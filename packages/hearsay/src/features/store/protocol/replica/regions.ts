@@ -1,0 +1,21 @@
+import type { PeerId } from '../../../../core/env.ts'
+
+/** The replicas in other regions, to which traffic is slow and expensive. */
+export interface RemoteRegions {
+  /** All known live replicas in other regions. */
+  readonly remotePeers: readonly PeerId[]
+  /** One replica in each other region, which receives this node's writes and distributes them there. */
+  readonly gateways: readonly PeerId[]
+  /** Whether this node is the one in its region that regularly compares with other regions. */
+  readonly isCoordinator: boolean
+  /** Returns a peer's region, or undefined if it is this node's. */
+  remoteRegionOf(peer: PeerId): string | undefined
+}
+
+/** A cluster with a single region. */
+export const NO_REGIONS: RemoteRegions = {
+  remotePeers: [],
+  gateways: [],
+  isCoordinator: false,
+  remoteRegionOf: () => undefined,
+}

@@ -1,0 +1,102 @@
+import { BoundedMap } from '../../../../base/bounded-map.ts'
+import { sampleItems } from '../../../../base/rng.ts'
+import type { Env, PeerId } from '../../../../core/env.ts'
+
+/** A write that is waiting for acknowledgments from peers. */
+export interface AckWaiter {
+  /** The number of peers that must acknowledge it. */
+  readonly others: number
+  readonly peers: Set<PeerId>
+  readonly startedAt: number
+  readonly callback: () => void
+}
+
+/** The dependencies of {@link ReplicationAcks}. */
+export interface ReplicationAcksHost {
+  /** The timer kind for which the owner must call {@link ReplicationAcks.onTimer}. */
+  readonly timer: number
+  /** Returns all live peers. */
+  readonly peers: () => readonly PeerId[]
+  /** Asks a peer to fetch everything that this replica has. */
+  readonly requestPull: (peer: PeerId, callback: (isStored: boolean) => void) => void
+}
+
+/** How long a write waits for the acknowledgments of its push before peers are asked to pull it. */
+const RETRY_MS = 400
+/** Acknowledgments of older pushes are ignored. */
+const MAX_PUSHES = 4096
+
+/**
+ * Tracks writes that wait for replication. The push of a write asks some peers to acknowledge it. If too few do, other
+ * peers are asked to compare with this node, and a completed comparison confirms all earlier writes.
+ */
+export class ReplicationAcks {
+  readonly #env: Pick<Env, 'now' | 'random' | 'setTimer'>
+  readonly #host: ReplicationAcksHost
+  readonly #waiting = new Set<AckWaiter>()
+  readonly #byPush = new BoundedMap<number, readonly AckWaiter[]>(MAX_PUSHES)
+  readonly #pulling = new Set<PeerId>()
+  #isTimerSet = false
+
+  constructor(env: Pick<Env, 'now' | 'random' | 'setTimer'>, host: ReplicationAcksHost) {
+    this.#env = env
+    this.#host = host
+  }
+
+  /** Starts waiting until `others` peers have a write that is already durable locally. */
+  wait(others: number, callback: () => void): AckWaiter {
+    const waiter = { others, peers: new Set<PeerId>(), startedAt: this.#env.now(), callback }
+    this.#waiting.add(waiter)
+    this.#retryLater()
+    return waiter
+  }
+
+  cancel(waiter: AckWaiter): void {
+    this.#waiting.delete(waiter)
+  }
+
+  /** Notes that a push carries some writes. Returns the number of acknowledgments that they need. */
+  expect(pushId: number, waiters: readonly AckWaiter[]): number {
+    this.#byPush.set(pushId, waiters)
+    return waiters.reduce((max, { others }) => Math.max(max, others), 0)
+  }
+
+  /** Records a peer's acknowledgment that a push is durable. */
+  onAck(peer: PeerId, pushId: number): void {
+    const waiters = this.#byPush.get(pushId) ?? []
+    this.#count(waiters, peer)
+    if (!waiters.some((waiter) => this.#waiting.has(waiter))) this.#byPush.delete(pushId)
+  }
+
+  /** Asks further peers to confirm the writes that have waited too long. */
+  onTimer(): void {
+    this.#isTimerSet = false
+    const late = [...this.#waiting].filter(({ startedAt }) => this.#env.now() - startedAt >= RETRY_MS)
+    const candidates = this.#host
+      .peers()
+      .filter((peer) => !this.#pulling.has(peer) && late.some(({ peers }) => !peers.has(peer)))
+    const wanted = late.reduce((max, { others, peers }) => Math.max(max, others - peers.size), 0)
+    for (const peer of sampleItems(candidates, wanted, () => this.#env.random())) this.#requestPull(peer)
+    this.#retryLater()
+  }
+
+  #requestPull(peer: PeerId): void {
+    const waiters = [...this.#waiting]
+    this.#pulling.add(peer)
+    this.#host.requestPull(peer, (isStored) => {
+      this.#pulling.delete(peer)
+      if (isStored) this.#count(waiters, peer)
+    })
+  }
+
+  #retryLater(): void {
+    if (this.#isTimerSet || this.#waiting.size === 0) return
+    this.#isTimerSet = true
+    this.#env.setTimer(RETRY_MS, this.#host.timer, 0)
+  }
+
+  #count(waiters: readonly AckWaiter[], peer: PeerId): void {
+    for (const waiter of waiters)
+      if (waiter.peers.add(peer).size >= waiter.others && this.#waiting.delete(waiter)) waiter.callback()
+  }
+}

@@ -1,0 +1,84 @@
+import { compareTimestamps, type HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
+import { compareValues } from '../../../../base/encoding/plain-value.ts'
+import type { CausalDependency } from './dependencies.ts'
+import type { WriteProof } from './proof.ts'
+
+/** One write to a key: a value or a tombstone. */
+export interface Version {
+  readonly stamp: HybridTimestamp
+  /** When the value expires, in milliseconds since the Unix epoch. Infinity if it does not, and for a deletion. */
+  readonly untilMs: number
+  /** Undefined for a tombstone, including that of an expired value. */
+  readonly value: Uint8Array | undefined
+  /**
+   * The write that created the key, if this write has replaced a value. If a replica has seen that write and no longer has
+   * the key, the key was deleted, perhaps after this write.
+   */
+  readonly origin?: HybridTimestamp | undefined
+  /** Present if the write was made through a session or replaced such a write. */
+  readonly dependencies?: readonly CausalDependency[] | undefined
+  readonly proof?: WriteProof | undefined
+}
+
+/** A version that was written in strict mode. */
+export type SignedVersion = Version & { readonly proof: WriteProof }
+
+/** Returns a version's timestamp, and those of the writes that its proof replaces. */
+export function contextOf({ stamp, proof }: Version): HybridTimestamp[] {
+  return [stamp, ...(proof?.replaces ?? [])]
+}
+
+/**
+ * The deterministic order of a key's versions. Returns a positive number if `a` wins. The later timestamp wins.
+ * Timestamps are equal only for the same write, which may reappear without its expired value, or with
+ * another signature.
+ */
+export function compareVersions(a: Version, b: Version): number {
+  const byStamp = compareTimestamps(a.stamp, b.stamp)
+  if (byStamp !== 0) return byStamp
+  if (a.untilMs !== b.untilMs) return a.untilMs > b.untilMs ? 1 : -1
+  const bySignature = compareValues(a.proof?.signature ?? null, b.proof?.signature ?? null)
+  return bySignature || compareValues(a.value ?? null, b.value ?? null)
+}
+
+/** Returns the latest timestamp of each clock, sorted by clock id. */
+export function latestByClock(stamps: readonly HybridTimestamp[]): readonly HybridTimestamp[] {
+  if (stamps.length < 2) return stamps // the common case
+  const latest = new Map<number, HybridTimestamp>()
+  for (const stamp of stamps) {
+    const known = latest.get(stamp.node)
+    if (known === undefined || compareTimestamps(stamp, known) > 0) latest.set(stamp.node, stamp)
+  }
+  return [...latest.values()].sort((a, b) => a.node - b.node)
+}
+
+/** Returns whether some versions, which must be sorted newest first, include a write. */
+export function includesWrite(versions: readonly Version[], write: HybridTimestamp): boolean {
+  let [low, high] = [0, versions.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    const order = compareTimestamps((versions[middle] as Version).stamp, write)
+    if (order === 0) return true
+    if (order > 0) low = middle + 1
+    else high = middle
+  }
+  return false
+}
+
+/** Like {@link covers}, but for a record's own context, which is sorted by clock id and may be very long. */
+export function hasSeen({ seen }: { readonly seen: readonly HybridTimestamp[] }, write: HybridTimestamp): boolean {
+  let [low, high] = [0, seen.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    const stamp = seen[middle] as HybridTimestamp
+    if (stamp.node === write.node) return compareTimestamps(write, stamp) <= 0
+    if (stamp.node < write.node) low = middle + 1
+    else high = middle
+  }
+  return false
+}
+
+/** Returns whether a causal context includes a write. */
+export function covers(seen: readonly HybridTimestamp[], write: HybridTimestamp): boolean {
+  return seen.some((stamp) => stamp.node === write.node && compareTimestamps(write, stamp) <= 0)
+}

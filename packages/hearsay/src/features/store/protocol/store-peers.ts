@@ -1,0 +1,200 @@
+import { randomInt, sampleItems } from '../../../base/rng.ts'
+import type { PeerId } from '../../../core/env.ts'
+import type { MemberLocation, PeerSampler } from '../../../core/ports.ts'
+import type { RemoteRegions } from './replica/regions.ts'
+import { REPLICA_STATUS } from './messages.ts'
+
+/** The members that support stores. */
+export interface StoreMembers extends PeerSampler {
+  /** The names of the live members that support only another version of stores. */
+  readonly incompatible?: readonly string[]
+  includes(peer: PeerId): boolean
+  /** Also accepts this node's own id. */
+  locationOf(peer: PeerId): MemberLocation
+  /** Returns a random number that identifies a live peer, and is the same on every node. */
+  instanceOf(peer: PeerId): number | undefined
+}
+
+/** The state of a peer that has, or is said to have, the store open. */
+export interface StorePeer {
+  readonly id: PeerId
+  location: MemberLocation
+  /** The `REPLICA_STATUS` bits of its last message. Undefined until it has responded. */
+  status: number | undefined
+  /** When it was last sent a hello that it has not answered. */
+  greetedAt: number
+  /** Describes how its settings differ from this node's. */
+  mismatch: string | undefined
+}
+
+/** The maximum number of peers per region. They keep the graph of replicas connected; each costs a connection. */
+const MAX_LOCAL_PEERS = 64
+const MAX_REMOTE_PEERS = 16
+const MAX_PEERS = 512
+/** One in this many comparisons is restricted to the same zone. */
+const SAME_ZONE_ODDS = 2
+
+/** The live peers, grouped as the replica needs them. */
+interface Topology {
+  readonly live: readonly StorePeer[]
+  readonly neighbors: readonly PeerId[]
+  readonly remotePeers: readonly PeerId[]
+  readonly gateways: readonly PeerId[]
+  readonly isCoordinator: boolean
+}
+
+/** This node, as {@link StorePeers} needs to know it. */
+export interface LocalReplica {
+  readonly location: MemberLocation
+  readonly instance: number
+  readonly random: () => number
+  readonly isCatchingUp: () => boolean
+}
+
+/** The peers that have a store open. As a sampler, it holds those in this node's region. */
+export class StorePeers implements PeerSampler, RemoteRegions {
+  readonly #members: StoreMembers
+  readonly #local: LocalReplica
+  /** Includes failed peers, because they may only be partitioned. */
+  readonly #known = new Map<PeerId, StorePeer>()
+  #topology: Topology | undefined
+
+  constructor(members: StoreMembers, local: LocalReplica) {
+    this.#members = members
+    this.#local = local
+  }
+
+  /** The peers that are live members and whose storage works, nearest first. */
+  get live(): readonly StorePeer[] {
+    return this.#current.live
+  }
+
+  /** The peers that are live members, but whose storage has failed. */
+  get failed(): readonly StorePeer[] {
+    return [...this.#known.values()].filter((peer) => this.#members.includes(peer.id) && hasStatus(peer, 'failed'))
+  }
+
+  /** The peers in this region that get pushes. Those in other zones come first, because they acknowledge writes. */
+  get neighbors(): readonly PeerId[] {
+    return this.#current.neighbors
+  }
+
+  get remotePeers(): readonly PeerId[] {
+    return this.#current.remotePeers
+  }
+
+  get gateways(): readonly PeerId[] {
+    return this.#current.gateways
+  }
+
+  get isCoordinator(): boolean {
+    return this.#current.isCoordinator && !this.#local.isCatchingUp()
+  }
+
+  /** Returns whether none of some peers is in this region and precedes this node, in an order that all nodes share. */
+  isFirstInRegion(peers: readonly StorePeer[]): boolean {
+    return peers.every((peer) => !this.isNearby(peer) || this.#rankOf(peer) > this.#local.instance)
+  }
+
+  /** Picks peers to compare with: in this region, often in this zone, and not still catching up. */
+  sample(count: number): PeerId[] {
+    const { random, location, isCatchingUp } = this.#local
+    if (isCatchingUp()) return [] // it is already fetching from one peer
+    const nearby = this.live.filter((peer) => this.isNearby(peer) && hasStatus(peer, 'catchingUp') === false)
+    const inZone = nearby.filter((peer) => peer.location.zone === location.zone)
+    const staysInZone = inZone.length > 0 && inZone.length < nearby.length && randomInt(random, SAME_ZONE_ODDS) === 0
+    return sampleItems(staysInZone ? inZone : nearby, count, random).map(({ id }) => id)
+  }
+
+  remoteRegionOf(peer: PeerId): string | undefined {
+    const { region } = this.#known.get(peer)?.location ?? this.#members.locationOf(peer)
+    return region === this.#local.location.region ? undefined : region
+  }
+
+  isNearby({ location }: StorePeer): boolean {
+    return location.region === this.#local.location.region
+  }
+
+  get(peer: PeerId): StorePeer | undefined {
+    return this.#known.get(peer)
+  }
+
+  /**
+   * Adds a live member. If its region is full, a failed peer makes room.
+   * @param mayEvict - Whether a live peer may make room instead.
+   */
+  add(id: PeerId, mayEvict: boolean): StorePeer | undefined {
+    const location = this.#members.locationOf(id)
+    const peer = { id, location, status: undefined, greetedAt: 0, mismatch: undefined }
+    const all = [...this.#known.values()]
+    const inRegion = all.filter((other) => other.location.region === location.region)
+    const isRegionFull = inRegion.length >= (this.isNearby(peer) ? MAX_LOCAL_PEERS : MAX_REMOTE_PEERS)
+    if (isRegionFull || all.length >= MAX_PEERS) {
+      const rivals = isRegionFull ? inRegion : all
+      const evicted = rivals.find((other) => !this.#members.includes(other.id)) ?? (mayEvict ? rivals[0] : undefined)
+      if (evicted === undefined) return undefined
+      this.#known.delete(evicted.id)
+    }
+    this.#known.set(id, peer)
+    this.invalidate()
+    return peer
+  }
+
+  remove(peer: PeerId): void {
+    if (this.#known.delete(peer)) this.invalidate()
+  }
+
+  /** Must be called when a peer's status has changed, or a peer has joined or is gone. */
+  invalidate(): void {
+    this.#topology = undefined
+  }
+
+  get #current(): Topology {
+    return (this.#topology ??= this.#survey())
+  }
+
+  #survey(): Topology {
+    const members = [...this.#known.values()].filter(({ id }) => this.#members.includes(id))
+    const live = members.filter((peer) => hasStatus(peer, 'failed') !== true)
+    const failed = this.failed.filter((peer) => this.isNearby(peer))
+    live.sort((a, b) => this.#distanceTo(a) - this.#distanceTo(b))
+    const nearby = live.filter((peer) => this.isNearby(peer))
+    const remote = live.filter((peer) => !this.isNearby(peer))
+    const gateways = new Map<string, StorePeer>()
+    for (const peer of remote) {
+      const best = gateways.get(peer.location.region)
+      if (best === undefined || this.#gatewayCost(peer) < this.#gatewayCost(best))
+        gateways.set(peer.location.region, peer)
+    }
+    return {
+      live,
+      neighbors: [...failed, ...nearby].map(({ id }) => id).reverse(),
+      remotePeers: remote.map(({ id }) => id),
+      gateways: [...gateways.values()].map(({ id }) => id),
+      isCoordinator: nearby.every((peer) => !isSteady(peer) || this.#rankOf(peer) > this.#local.instance),
+    }
+  }
+
+  #distanceTo(peer: StorePeer): number {
+    return this.isNearby(peer) ? Number(peer.location.zone !== this.#local.location.zone) : 2
+  }
+
+  /** Prefers steady peers, and otherwise spreads the writers evenly over a region's replicas. */
+  #gatewayCost(peer: StorePeer): number {
+    return (Math.imul(this.#rankOf(peer) ^ this.#local.instance, 0x9e3779b1) >>> 1) + (isSteady(peer) ? 0 : 0x80000000)
+  }
+
+  #rankOf({ id }: StorePeer): number {
+    return this.#members.instanceOf(id) ?? 0
+  }
+}
+
+/** Returns whether a peer has reported a status, or undefined if it has not responded yet. */
+export function hasStatus({ status }: StorePeer, name: keyof typeof REPLICA_STATUS): boolean | undefined {
+  return status === undefined ? undefined : (status & REPLICA_STATUS[name]) !== 0
+}
+
+/** Returns whether a peer has caught up and is not leaving. */
+function isSteady(peer: StorePeer): boolean {
+  return hasStatus(peer, 'catchingUp') === false && hasStatus(peer, 'leaving') === false
+}

@@ -1,0 +1,339 @@
+import { checkString, HearsayError } from '../../base/errors.ts'
+import { checkLeaveOptions, DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type LeaveResult } from '../../node/leave.ts'
+import { checkOptionTypes, checkSignalOption } from '../../node/option-types.ts'
+import { awaitReady } from '../../plugin-api/ready.ts'
+import type {
+  BackupOptions,
+  BackupReader,
+  BackupResult,
+  BackupWriter,
+  RestoreOptions,
+  RestoreResult,
+} from './backup-api.ts'
+import type { OpenStore } from './open-store.ts'
+import type {
+  StoreDifference,
+  StoredChange,
+  StoredEntry,
+  StoredWrite,
+  StoredWriteOptions,
+  StoreInput,
+  WatchOptions,
+  WriteAckOptions,
+} from './store-api.ts'
+import { backUpStore } from './store-backup.ts'
+import { StoreQuarantine } from './store-quarantine.ts'
+import { StoreRestore } from './store-restore.ts'
+import { decodeToken, StoreSession } from './store-session.ts'
+import { StoreWatch } from './store-watch.ts'
+import { validateAckOptions, validateSet, validateWrites } from './validate-options.ts'
+
+/**
+ * An eventually consistent key-value store with a full replica on every node that opens it.
+ *
+ * Reads are local. Any node can write at any time, even while partitioned. A write is readable locally at once, is
+ * pushed to peers when it is durable locally, and reaches the remaining nodes through anti-entropy (Demers et al.,
+ * "Epidemic algorithms for replicated database maintenance", PODC 1987).
+ *
+ * @typeParam T - The type of the values, as determined by the `codec` option.
+ * @example
+ * const store = await node.store('inventory')
+ * await store.set('apples', '12')
+ * store.get('apples')?.text // '12'
+ */
+export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
+  readonly name: string
+  /** The keys that this replica has set aside because they may have been deleted. It is normally empty. */
+  readonly quarantine: StoreQuarantine<T>
+  readonly #store: OpenStore<T>
+  #closing: Promise<LeaveResult> | undefined
+
+  /** @internal Use `node.store`. */
+  constructor(store: OpenStore<T>, signal: AbortSignal | undefined) {
+    const onAbort = (): void => void this.close().catch(() => {})
+    this.name = store.name
+    this.quarantine = new StoreQuarantine(store)
+    this.#store = store
+    signal?.addEventListener('abort', onAbort, { once: true })
+    store.onClose(() => signal?.removeEventListener('abort', onAbort))
+  }
+
+  /** Whether the store or its node has been closed. A closed store rejects reads and writes. */
+  get isClosed(): boolean {
+    return this.#store.isClosed
+  }
+
+  /** The number of keys that have a value. */
+  get size(): number {
+    return this.#store.replica.size
+  }
+
+  /** A number that increases with every change to the local replica. Pass it to {@link watch} as `since`. */
+  get version(): number {
+    return this.#store.replica.version
+  }
+
+  /** A hex digest of the contents. Replicas that hold the same records have the same digest. */
+  get digest(): string {
+    return this.#store.replica.digest
+  }
+
+  /**
+   * The start time of the last completed sync, in milliseconds since the Unix epoch. The local replica has everything
+   * that the peer had at that time. Undefined before the first sync.
+   */
+  get syncedAt(): number | undefined {
+    return this.#store.replica.comparison?.startedAtMs
+  }
+
+  /**
+   * Reads a key from the local replica.
+   *
+   * @returns The entry, or undefined if the key is absent, deleted or expired.
+   * @throws {HearsayError} `ERR_CORRUPT` while a corrupt record is being fetched again; `ERR_UNDECODABLE` if the codec
+   *   rejects the value; `ERR_CLOSED` after `close()`.
+   * @example
+   * const count = Number(store.get('apples')?.text ?? 0)
+   */
+  get(key: string): StoredEntry<T> | undefined {
+    const entry = this.#store.read(() => this.#store.replica.get(checkString('a key', key)))
+    return entry && this.#store.decode(key, entry)
+  }
+
+  /**
+   * Iterates over the local entries whose keys start with `prefix`, in key order. They are read lazily, so you may
+   * write in between. A value that the codec rejects is skipped, with the warning `ERR_UNDECODABLE`.
+   *
+   * @param options - `after` skips the keys up to and including this one, to continue with the next page.
+   * @throws {HearsayError} `ERR_CLOSED` after `close()`.
+   * @example
+   * for (const [key, entry] of store.entries('carts/')) console.log(key, entry.text)
+   */
+  *entries(
+    prefix = '',
+    options: { readonly after?: string | undefined } = {},
+  ): Generator<[key: string, entry: StoredEntry<T>]> {
+    checkOptionTypes(options, { after: ['string'] })
+    yield* this.#store.decodeAll(this.#store.replica.entries(checkString('a prefix', prefix), options.after))
+  }
+
+  /**
+   * Writes a value. Resolves when the write is durable on this node, or on `replicas` nodes.
+   *
+   * @param key - A well-formed string of 1 to 512 bytes in UTF-8 that does not start with U+0000.
+   * @param value - A value for the store's codec; by default, a string (stored as UTF-8) or bytes. At most
+   *   `maxValueBytes` when encoded.
+   * @throws {HearsayError} See {@link batch}.
+   * @example
+   * await store.set('sessions/42', 'alice', { ttlMs: 60_000, replicas: 2 })
+   */
+  async set(key: string, value: StoreInput<T>, options?: StoredWriteOptions): Promise<void> {
+    validateSet(key, value, options)
+    await this.#store.write(this.#store.replica, [{ key, value, ttlMs: options?.ttlMs, seen: options?.seen }], options)
+  }
+
+  /**
+   * Deletes a key by writing a tombstone, even if this node does not have the key. Resolves like {@link set}.
+   *
+   * @throws {HearsayError} See {@link batch}.
+   * @example
+   * await store.delete('sessions/42')
+   */
+  delete(key: string, options?: WriteAckOptions): Promise<void> {
+    return this.batch([{ key, value: undefined }], options)
+  }
+
+  /**
+   * Applies several writes. The batch is atomic on this node, but peers receive its records one by one. Resolves when
+   * the batch is durable on this node, or on `replicas` nodes.
+   *
+   * @throws {HearsayError} `ERR_BAD_KEY`, `ERR_TOO_LARGE`, `ERR_STORE_FULL`, `ERR_BAD_OPTION` or
+   *   `ERR_READ_ONLY_PARTITION`: nothing was written. `ERR_FILE` or `ERR_CLOSED`: the write may or may not have been
+   *   committed. `ERR_TIMEOUT`, or `ERR_ABORTED` during the wait for replicas: the write was committed locally, and
+   *   keeps spreading.
+   * @example
+   * await store.batch([
+   *   { key: 'apples', value: '11' },
+   *   { key: 'pears', value: undefined }, // deletes the key
+   * ])
+   */
+  async batch(writes: readonly StoredWrite<T>[], options?: WriteAckOptions): Promise<void> {
+    validateAckOptions(options)
+    validateWrites(writes)
+    await this.#store.write(this.#store.replica, writes, options)
+  }
+
+  /**
+   * Starts a causally consistent session for one client.
+   *
+   * @param token - The `token` of an earlier session on this or another node. If you pass one, await `session.ready()`
+   *   first.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the token is invalid; `ERR_CLOSED` after `close()`.
+   * @example
+   * const session = store.session()
+   * await session.set('carts/7', 'tea')
+   * const { token } = session // hand this to the client
+   */
+  session(token?: string): StoreSession<T> {
+    const store = this.#store
+    const session = store.read(() => store.replica.session(token === undefined ? undefined : decodeToken(token)))
+    return new StoreSession(store, session)
+  }
+
+  /**
+   * Runs one round of anti-entropy with the named member and fetches the records that this node lacks. The store does
+   * the same with random peers in the background.
+   *
+   * @returns How the two replicas differed. Writes that were still in flight may be included.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the member is unknown; `ERR_UNAVAILABLE` if it does not respond;
+   *   `ERR_FILE` after a storage failure; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const { keys } = await store.compare('web-2')
+   */
+  async compare(member: string, options: Pick<WatchOptions, 'signal'> = {}): Promise<StoreDifference> {
+    checkString('a member name', member)
+    const { signal } = checkSignalOption(options)
+    this.#store.assertOpen()
+    return this.#store.pending.run(() => this.#store.compare(member), signal)
+  }
+
+  /**
+   * Iterates over local and remote changes to keys that start with `prefix`. Changes to the same key are coalesced, so
+   * a slow consumer sees only its current value. The iterator finishes when the store closes or the signal aborts.
+   *
+   * @example
+   * for await (const { key, entry } of store.watch('carts/')) console.log(key, entry?.text)
+   */
+  watch(prefix = '', options: WatchOptions = {}): AsyncIterableIterator<StoredChange<T>> {
+    checkString('a prefix', prefix)
+    checkOptionTypes(options, { since: ['number'], signal: ['object'] })
+    const { since, signal } = options
+    const cleanup: (() => void)[] = []
+    const host = {
+      changeOf: (key: string, version: number) => this.#changeOf(key, version),
+      onEnd: () => {
+        for (const stop of cleanup) stop()
+      },
+    }
+    const watch = new StoreWatch(signal, host, since === undefined ? undefined : this.#changesSince(prefix, since))
+    if (this.isClosed) watch.end()
+    if (watch.isEnded) return watch
+    cleanup.push(this.#store.replica.watch(prefix, (key, version) => watch.add(key, version)))
+    cleanup.push(this.#store.onClose(() => watch.end()))
+    return watch
+  }
+
+  /**
+   * Resolves when this node has joined the cluster and synced with a complete replica, or has heard from every member
+   * that may have one. After a rejection, the replica keeps trying, and `ready()` can be called again.
+   *
+   * @param options - `timeoutMs` defaults to 60,000, which is extended for as long as records keep arriving.
+   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_NOT_CAUGHT_UP` if the only complete replica crashed during the sync and has
+   *   not returned within 30 seconds; `ERR_FILE` after a storage failure; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * await store.ready({ timeoutMs: 10_000 })
+   */
+  async ready(options: Pick<WatchOptions, 'signal'> & { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+    this.#store.assertOpen()
+    await awaitReady(this.#store.context, this.#store, this.#store.pending, options)
+  }
+
+  /**
+   * Writes a backup of the local replica, which keeps serving meanwhile. The backup has every write that the replica had
+   * at the call, including deletions, and may have later ones. On a node that has just started, await {@link ready} first.
+   *
+   * @param target - The path of a file, which is replaced atomically, or a function that receives the chunks.
+   * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`; `ERR_CORRUPT` if a stored record is corrupt;
+   *   `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`. Without `force`, also `ERR_NOT_CAUGHT_UP` if the replica has not
+   *   finished its first sync, and `ERR_EMPTY_BACKUP` if the store has no keys but the existing file may have some. An
+   *   existing file is unchanged after any error.
+   * @example
+   * const { keys, bytes } = await store.backup('inventory.backup')
+   */
+  backup(target: string | BackupWriter, options: BackupOptions = {}): Promise<BackupResult> {
+    return backUpStore(this.#store, target, options)
+  }
+
+  /**
+   * Verifies a backup, and then writes its records to the store, from where they replicate. Keys that are not in the
+   * backup are left alone. Resolves when the records are durable on this node. A restore that fails after the
+   * verification keeps what it has written, and can be repeated.
+   *
+   * @param source - The path of a file, or a function that returns the chunks.
+   * @throws {HearsayError} `ERR_CORRUPT` if the backup is damaged or truncated, or has a bad signature; `ERR_BAD_OPTION` if it is not a backup, or
+   *   that of another store; `ERR_UNSUPPORTED` if its format is newer; `ERR_NO_SUCH_KEY` if it is empty, has nothing under
+   *   `prefix` or lacks one of `keys`; `ERR_NO_SUCH_FILE`; `ERR_ABORTED`; the errors of {@link batch}.
+   * @example
+   * await store.restore('inventory.backup', { mode: 'overwrite', keys: ['stock/apples'] }) // undoes later changes
+   */
+  async restore(source: string | BackupReader, options: RestoreOptions = {}): Promise<RestoreResult> {
+    return new StoreRestore(this.#store, source, options).run()
+  }
+
+  /**
+   * Closes the store on this node. The handle is closed at once. Like `node.leave()`, the replica then waits until a peer
+   * confirms that it has all records, for 10 seconds by default.
+   *
+   * @returns The store in `unconfirmed` if no peer has it open, or none confirmed in time. Unless its records are on disk,
+   *   that also causes the warning `ERR_UNCONFIRMED`.
+   * @throws {HearsayError} `ERR_BAD_OPTION`
+   * @example
+   * const { unconfirmed } = await store.close()
+   */
+  async close(options: LeaveOptions = {}): Promise<LeaveResult> {
+    checkLeaveOptions(options)
+    this.#closing ??= this.#close(options)
+    return this.#closing
+  }
+
+  /** Calls {@link close} at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  async #close({ timeoutMs = DEFAULT_LEAVE_TIMEOUT_MS, signal }: LeaveOptions): Promise<LeaveResult> {
+    const store = this.#store
+    const { context } = store
+    if (store.isClosed) return store.released.then(() => ({ unconfirmed: [] })) // the node has closed
+    store.closeHandle()
+    const timeout = new AbortController()
+    const stop = (): void => timeout.abort()
+    const cancelTimeout = context.host.schedule(timeoutMs, stop)
+    if (signal?.aborted === true) stop()
+    signal?.addEventListener('abort', stop)
+    const unconfirmed = await store.handOver(timeout.signal)
+    signal?.removeEventListener('abort', stop)
+    cancelTimeout()
+    for (const { message, isOnDisk } of unconfirmed)
+      if (!isOnDisk) context.warn({ code: 'ERR_UNCONFIRMED', message, peer: `store ${this.name}` })
+    await store.release()
+    return { unconfirmed }
+  }
+
+  #changesSince(prefix: string, since: number): Iterable<readonly [key: string, version: number]> {
+    const { replica } = this.#store
+    return replica.changedSince(prefix, since) ?? replayAll(replica.keys(prefix), replica.version)
+  }
+
+  /** Returns undefined if the key is unreadable. */
+  #changeOf(key: string, version: number): StoredChange<T> | undefined {
+    try {
+      const change = this.#store.orWarn(() => ({ key, entry: this.get(key), version }))
+      const writer = change && this.#store.read(() => this.#store.replica.writerOf(key))
+      return change && writer !== undefined ? { ...change, writer } : change
+    } catch (error) {
+      if (error instanceof HearsayError) return undefined
+      throw error
+    }
+  }
+}
+
+/** Gives only the last key the current version, so that a watcher that stops earlier resumes with all keys. */
+function* replayAll(keys: Iterable<string>, version: number): Generator<readonly [key: string, version: number]> {
+  let previous: string | undefined
+  for (const key of keys) {
+    if (previous !== undefined) yield [previous, 0]
+    previous = key
+  }
+  if (previous !== undefined) yield [previous, version]
+}

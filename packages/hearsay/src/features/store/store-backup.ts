@@ -1,0 +1,88 @@
+import { badOption, HearsayError } from '../../base/errors.ts'
+import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
+import { hasValue } from './protocol/replica/record.ts'
+import type { BackupOptions, BackupResult, BackupWriter } from './backup-api.ts'
+import { writeBackupFile } from './backup-file.ts'
+import { BackupEncoder } from './backup-format.ts'
+import type { OpenStore } from './open-store.ts'
+
+/** The options that backups and restores share. */
+export const BACKUP_OPTION_TYPES: OptionTypes<Omit<BackupOptions, 'force'>> = {
+  signal: ['object'],
+  onProgress: ['function'],
+}
+
+/** Implements `store.backup()`. */
+export async function backUpStore<T>(
+  store: OpenStore<T>,
+  target: string | BackupWriter,
+  options: BackupOptions,
+): Promise<BackupResult> {
+  checkPathOrFunction(target)
+  checkOptionTypes(options, { ...BACKUP_OPTION_TYPES, force: ['boolean'] })
+  store.assertOpen()
+  const { force } = options
+  if (force !== true) assertCaughtUp(store)
+  if (typeof target !== 'string') return writeChunks(store, target, options)
+  const { host } = store.context
+  const file = { path: target, id: host.random(), force }
+  return writeBackupFile(host.files, file, (write) => writeChunks(store, write, options))
+}
+
+function assertCaughtUp<T>({ name, replica, multiplexed }: OpenStore<T>): void {
+  if (replica.isComplete && !multiplexed.isCatchingUp) return
+  const problem = `store "${name}" has not caught up with its cluster, so a backup could lack keys`
+  const advice = 'wait until the node has joined and the store is ready, use another replica, or pass force (--force)'
+  throw new HearsayError('ERR_NOT_CAUGHT_UP', `${problem}: ${advice}`)
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` */
+export function checkPathOrFunction(backup: unknown): void {
+  if (typeof backup !== 'function' && (typeof backup !== 'string' || backup === ''))
+    throw badOption('the backup must be the path of a file, or a function')
+}
+
+/** Lets the event loop turn, and then runs `action`. Rejects as soon as the signal aborts or the store closes. */
+export async function runStep<T, R>(
+  store: OpenStore<T>,
+  signal: AbortSignal | undefined,
+  action: () => Promise<R>,
+): Promise<R> {
+  store.assertOpen()
+  await store.pending.run(() => new Promise<void>((resolve) => store.context.host.defer(resolve)), signal)
+  store.assertOpen()
+  return store.pending.run(action, signal)
+}
+
+async function writeChunks<T>(
+  store: OpenStore<T>,
+  write: BackupWriter,
+  { signal, onProgress }: BackupOptions,
+): Promise<BackupResult> {
+  const { replica } = store
+  const encoder = new BackupEncoder()
+  const result = { keys: 0, tombstones: 0, bytes: 0 }
+  const send = async (chunk: Uint8Array): Promise<void> => {
+    result.bytes += chunk.length
+    await runStep(store, signal, async () => await write(chunk))
+  }
+  const header = store.read(() => ({
+    store: store.name,
+    createdAt: Math.max(0, Math.floor(store.context.host.wallClock())),
+    expectedRecords: replica.size + replica.tombstones,
+    history: replica.backups.encodeHistory(),
+  }))
+  await send(encoder.header(header))
+  let from: string | undefined
+  do {
+    const page = store.read(() => replica.backups.readPage(from))
+    for (const record of page.records) result[hasValue(record) ? 'keys' : 'tombstones']++
+    await send(encoder.page(page.records))
+    from = page.next
+    const records = result.keys + result.tombstones
+    const totalRecords = from === undefined ? records : Math.max(records, header.expectedRecords)
+    onProgress?.({ phase: 'backup', records, totalRecords })
+  } while (from !== undefined)
+  await send(encoder.trailer())
+  return result
+}

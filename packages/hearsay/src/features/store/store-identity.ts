@@ -1,0 +1,44 @@
+import { badOption, HearsayError } from '../../base/errors.ts'
+import type { RecordStorage } from '../../core/record-storage.ts'
+import { ByteWriter } from '../../base/encoding/byte-writer.ts'
+import { readChecked, withChecksum } from './protocol/replica/checksum.ts'
+import { METADATA_KEYS } from './protocol/replica/keys.ts'
+
+/** The version of a store's rows, which docs/reference/wire.md describes. */
+const FORMAT_VERSION = 1
+
+/** @throws {HearsayError} `ERR_UNSUPPORTED` if the storage holds a store of a newer format. */
+export function assertStoreFormat(storage: RecordStorage, place: string): void {
+  const row = storage.get(METADATA_KEYS.identity)
+  const version = row && readChecked(row, (from) => from.integer('the format version'))
+  if (version === undefined || version === FORMAT_VERSION) return
+  const versions = `format ${version}, supported format ${FORMAT_VERSION}`
+  throw new HearsayError('ERR_UNSUPPORTED', `${place} was written by a newer hearsay (${versions}): upgrade hearsay`)
+}
+
+/**
+ * Checks that a storage is empty or holds the named store in a known format, and marks an empty one as that store's.
+ * @param place - Names the storage in error messages.
+ * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT` or `ERR_UNSUPPORTED`. Nothing is written then.
+ */
+export function claimStorage(storage: RecordStorage, name: string, place: string): void {
+  const row = storage.get(METADATA_KEYS.identity)
+  if (row === undefined) {
+    for (const _ of storage.entries(''))
+      throw badOption(`${place} holds data that is not a store: give store "${name}" its own folder`)
+    const out = new ByteWriter()
+    out.integer(FORMAT_VERSION)
+    out.text(name)
+    return storage.write([[METADATA_KEYS.identity, withChecksum(out)]], () => {})
+  }
+  assertStoreFormat(storage, place)
+  const owner = readChecked(row, (from) => {
+    from.integer('the format version')
+    return from.text('the name')
+  })
+  if (owner === undefined) {
+    const advice = 'restore a backup, or move the folder away to fetch the store from other replicas'
+    throw new HearsayError('ERR_CORRUPT', `the header of ${place} is damaged: ${advice}`)
+  }
+  if (owner !== name) throw badOption(`${place} holds store "${owner}", not "${name}": give each store its own folder`)
+}

@@ -1,0 +1,226 @@
+import { HearsayError } from '../../base/errors.ts'
+import type { ClosableStorage } from '../../host/host.ts'
+import { forkSignal } from '../../node/fork-signal.ts'
+import type { Drain } from '../../node/leave.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { MAX_TOMBSTONE_MS } from './protocol/replica/options.ts'
+import { RecordSignatures } from './protocol/replica/record-signatures.ts'
+import { STORE_PROTOCOL } from './protocol/protocol.ts'
+import { StoreMultiplexer } from './protocol/store-multiplexer.ts'
+import type { Finding } from '../../transport/ports.ts'
+import { partition } from '../partition/index.ts'
+import { rendezvous } from '../../replication/rendezvous/index.ts'
+import { nameOf } from '../../plugin-api/context.ts'
+import { type DiskMonitor, diskMonitor } from '../../plugin-api/disk-monitor.ts'
+import { Operation } from '../../plugin-api/pending-operations.ts'
+import { missingFindings } from '../../plugin-api/ready.ts'
+import { runInTurns } from '../../plugin-api/turn.ts'
+import { type AnyOpenStore, OpenStore, type StoreServices } from './open-store.ts'
+import { ReplicatedStore } from './replicated-store.ts'
+import type { OpenStoreOptions, StoreInfo } from './store-api.ts'
+import { StoreHealing } from './store-healing.ts'
+import { claimStorage } from './store-identity.ts'
+import { storeInfo } from './store-info.ts'
+import {
+  adoptedWarning,
+  clockWarning,
+  incompleteFinding,
+  quarantineFinding,
+  quarantineWarning,
+  rejectedWarning,
+  settingsFinding,
+  untrustedFinding,
+  unverifiedWarning,
+} from './store-reports.ts'
+import { verifyStorage } from './strict-records.ts'
+import { type ValidatedStoreOptions, validateStoreOptions } from './validate-options.ts'
+
+/** How long the finding for an untrusted writer lasts. Its records are fetched again more often than that. */
+const UNTRUSTED_FINDING_MS = 60_000
+
+/** Opens, tracks and closes the stores of one node. */
+export class StoreRegistry {
+  readonly #context: PluginContext
+  readonly #services: StoreServices
+  readonly #disk: DiskMonitor
+  /** The stores that are open, or are closed but still handing their records over. */
+  readonly #stores = new Map<string, AnyOpenStore>()
+  readonly #opening = new Set<string>()
+  /** The verifications of the storages that are being opened. */
+  readonly #verifying = new Map<string, Operation>()
+  /** When each store last rejected the record of an untrusted writer. */
+  readonly #untrustedAt = new Map<string, number>()
+  #hasJoined = false
+  #isLeaving = false
+
+  constructor(context: PluginContext) {
+    const detector = context.use(partition())
+    const discovery = context.use(rendezvous())
+    const instance = Number.parseInt(context.node.instance, 16)
+    const ports = { rendezvous: discovery.layer, instance, hasJoined: () => this.#hasJoined }
+    const mounted = context.mount(STORE_PROTOCOL, (env, members) => new StoreMultiplexer(env, { ...ports, members }), {
+      listensTo: [discovery],
+    })
+    this.#context = context
+    this.#disk = context.use(diskMonitor())
+    this.#services = { context, multiplexer: mounted.layer, detector }
+    mounted.on('store-rejected', (event) => {
+      if (event.signature === 'untrusted') this.#untrustedAt.set(event.store, context.host.now())
+      if (event.signature === 'invalid')
+        context.trust?.reportForgery(context.membership.nameOf(event.from), 'store record')
+      else context.warn(rejectedWarning(context, event.store, event))
+    })
+    mounted.on('store-quarantined', (event) => context.warn(quarantineWarning(event.store, event)))
+    mounted.on('store-clock-skew', (event) => context.warn(clockWarning(context, event)))
+    mounted.on('store-incomplete', ({ store }) => {
+      const { code, message, advice } = incompleteFinding(store)
+      context.warn({ code, message: `${message}. ${advice}`, peer: `store ${store}` })
+    })
+    mounted.on('store-settings', ({ store, peer, difference }) => {
+      const { code, message, advice } = settingsFinding(store, nameOf(context, peer), difference)
+      context.warn({ code, message: `${message}. ${advice}`, peer: context.membership.addressOf(peer) })
+    })
+    detector.partition?.healWith(new StoreHealing(context, () => this.#open().map(({ multiplexed }) => multiplexed)))
+    context.diagnose(() => this.#open().flatMap((store) => this.#findingsOf(store)))
+    context.hook('start', () => void context.node.ready.then(() => this.#onJoined()))
+    context.hook('drain', (drain) => this.#drain(drain))
+    context.hook('closing', () => {
+      for (const operation of this.#verifying.values())
+        operation.fail(new HearsayError('ERR_CLOSED', 'the node was closed'))
+    })
+    context.hook('close', async () => void (await Promise.all([...this.#stores.values()].map((s) => s.release()))))
+  }
+
+  /** Implements `node.store`. */
+  async open<T>(name: string, options: OpenStoreOptions<T>): Promise<ReplicatedStore<T>> {
+    this.#assertMayOpen(name, undefined)
+    let checked = validateStoreOptions(name, options, this.#services.detector.partition)
+    if (this.#context.trust !== undefined && options.tombstoneMs === undefined)
+      checked = { ...checked, settings: { ...checked.settings, tombstoneMs: MAX_TOMBSTONE_MS } }
+    const previous = this.#stores.get(name)
+    if (this.#opening.has(name) || previous?.isClosed === false)
+      throw new HearsayError('ERR_BUSY', `store "${name}" is already open on this node: reuse that handle`)
+    this.#opening.add(name)
+    try {
+      await previous?.released
+      const { durable } = options
+      const onFailure = (error: Error): void => this.#onFailure(name, durable as string, error)
+      const isFolder = typeof durable === 'string'
+      const storage = isFolder ? await this.#context.host.openStorage(durable, onFailure) : durable
+      return await this.#register(name, checked, storage, isFolder ? durable : undefined)
+    } finally {
+      this.#opening.delete(name)
+    }
+  }
+
+  /** Returns the status of every open store. */
+  info(): StoreInfo[] {
+    return this.#open().map(({ multiplexed, mayWrite }) => ({
+      ...this.#context.run(() => storeInfo(multiplexed, (peer) => nameOf(this.#context, peer))),
+      mayWrite,
+    }))
+  }
+
+  #open(): AnyOpenStore[] {
+    return [...this.#stores.values()].filter(({ isClosed }) => !isClosed)
+  }
+
+  /** Checks again that the node is open and the signal not aborted, because opening the storage is asynchronous. */
+  async #register<T>(
+    name: string,
+    options: ValidatedStoreOptions<T>,
+    storage: ClosableStorage | undefined,
+    folder: string | undefined,
+  ): Promise<ReplicatedStore<T>> {
+    try {
+      this.#assertMayOpen(name, options.signal)
+      if (storage !== undefined)
+        claimStorage(storage, name, folder === undefined ? 'the storage' : `the folder ${folder}`)
+      const { trust, node } = this.#context
+      const signatures = trust && new RecordSignatures(trust, name, node.name)
+      const unverified = signatures && storage ? await this.#verify(name, storage, signatures, options.signal) : []
+      const store = new OpenStore(this.#services, name, options, storage, signatures && { signatures, unverified })
+      this.#stores.set(name, store)
+      void store.released.then(() => this.#forget(store, folder))
+      return new ReplicatedStore(store, options.signal)
+    } catch (error) {
+      await storage?.close?.()
+      throw error
+    }
+  }
+
+  #forget(store: AnyOpenStore, folder: string | undefined): void {
+    if (this.#stores.get(store.name) !== store) return
+    this.#stores.delete(store.name)
+    this.#untrustedAt.delete(store.name)
+    if (folder !== undefined) this.#disk.clear(folder)
+  }
+
+  /** Returns the keys whose stored records fail the verification. */
+  async #verify(
+    name: string,
+    storage: ClosableStorage,
+    signatures: RecordSignatures,
+    signal?: AbortSignal,
+  ): Promise<string[]> {
+    const context = this.#context
+    const operation = new Operation(context.host, signal)
+    const pause = (): Promise<void> => operation.race(new Promise((resolve) => context.host.defer(resolve)))
+    this.#verifying.set(name, operation)
+    try {
+      const { unverified, adopted } = await runInTurns(context.host, verifyStorage(storage, signatures), pause)
+      operation.throwIfFailed()
+      this.#assertMayOpen(name, signal)
+      if (adopted > 0) context.warn(adoptedWarning(name, adopted))
+      if (unverified.length > 0) context.warn(unverifiedWarning(name, unverified))
+      return unverified
+    } finally {
+      operation.dispose()
+      this.#verifying.delete(name)
+    }
+  }
+
+  #assertMayOpen(name: string, signal: AbortSignal | undefined): void {
+    this.#context.assertOpen()
+    if (this.#isLeaving) throw new HearsayError('ERR_CLOSED', `cannot open store "${name}": the node is leaving`)
+    if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', `opening store "${name}" was aborted`)
+  }
+
+  #onJoined(): void {
+    this.#hasJoined = true
+    if (this.#context.node.isClosed) return
+    for (const { multiplexed } of this.#stores.values()) this.#context.run(() => multiplexed.findPeers())
+  }
+
+  async #drain({ signal, report }: Drain): Promise<void> {
+    this.#isLeaving = true
+    const stores = [...this.#stores.values()]
+    const results = await Promise.all(stores.map((store) => store.handOver(forkSignal(signal))))
+    for (const state of results.flat()) report(state)
+  }
+
+  #findingsOf(store: AnyOpenStore): Finding[] {
+    const { name, multiplexed } = store
+    const { replica, peers, isCatchingUp } = multiplexed
+    const findings = peers.live.flatMap(({ id, mismatch }) =>
+      mismatch === undefined ? [] : settingsFinding(name, nameOf(this.#context, id), mismatch),
+    )
+    findings.push(...missingFindings(store))
+    const untrustedAt = this.#untrustedAt.get(name) ?? Number.NEGATIVE_INFINITY
+    if (this.#context.host.now() < untrustedAt + UNTRUSTED_FINDING_MS) findings.push(untrustedFinding(name))
+    if (!replica.isComplete && !isCatchingUp) findings.push(incompleteFinding(name))
+    return replica.quarantineSize > 0 ? [quarantineFinding(name, replica.quarantineSize), ...findings] : findings
+  }
+
+  #onFailure(name: string, folder: string, error: Error): void {
+    const store = this.#stores.get(name)
+    store?.fail(error)
+    if (store !== undefined) this.#disk.report(store.subject, folder, error, () => store.recover())
+    this.#verifying.get(name)?.fail(new HearsayError('ERR_FILE', `cannot open store "${name}": ${error.message}`))
+    const advice = 'it accepts no writes until the disk works again'
+    this.#context.warn({
+      code: 'ERR_FILE',
+      message: `the storage of store "${name}" failed: ${error.message}: ${advice}`,
+    })
+  }
+}

@@ -1,0 +1,115 @@
+import type { NodeWarning } from '../../base/errors.ts'
+import { escapeForTerminal } from '../../base/escape-for-terminal.ts'
+import { formatDurationUnits } from '../../base/format-duration-units.ts'
+import { plural } from '../../base/plural.ts'
+import type { UnconfirmedState } from '../../node/leave.ts'
+import type { StoreClockSkewEvent, StoreQuarantinedEvent, StoreRejectedEvent } from './protocol/replica/events.ts'
+import type { Finding } from '../../transport/ports.ts'
+import { type Context, nameOf } from '../../plugin-api/context.ts'
+
+/** Maximum number of keys listed in a warning. */
+const MAX_LISTED_KEYS = 10
+
+/** Builds the warning for a rejected record or message, naming the store, key, peer and reason. */
+export function rejectedWarning({ membership }: Context, store: string, event: StoreRejectedEvent): NodeWarning {
+  const peer = membership.addressOf(event.from)
+  const key = event.key === undefined ? '' : `, key "${escapeForTerminal(event.key)}"`
+  const where = event.from === membership.self ? 'on this node' : `from ${peer}`
+  return { code: 'ERR_STORE_REJECTED', message: `store "${store}"${key}, ${where}: ${event.reason}`, peer }
+}
+
+/** Builds the finding for the records that peers hold, and this node rejects because of their writer. */
+export function untrustedFinding(store: string): Finding {
+  return {
+    code: 'ERR_STORE_UNTRUSTED',
+    message: `store "${store}" rejects records whose writer has no trusted certificate or key`,
+    advice: 'Use the same strict.operators and strict.allow on all nodes, and keep former writers in them',
+  }
+}
+
+/** Builds the warning for stored records that failed the verification. */
+export function unverifiedWarning(store: string, keys: readonly string[]): NodeWarning {
+  const count = `${plural(keys.length, 'stored record')}, such as "${escapeForTerminal(keys[0] ?? '')}"`
+  const message = `store "${store}" ignores ${count}, for an invalid or untrusted signature: check strict.operators and strict.allow`
+  return { code: 'ERR_STORE_REJECTED', message, peer: `store ${store}` }
+}
+
+/** Builds the warning for stored records that this node has signed in its own name. */
+export function adoptedWarning(store: string, count: number): NodeWarning {
+  const message = `store "${store}" had ${plural(count, 'record')} from outside strict mode, now signed in this node's name`
+  return { code: 'ERR_STORE_UNSIGNED', message, peer: `store ${store}` }
+}
+
+/** Builds the warning for keys that were just moved to the quarantine. */
+export function quarantineWarning(store: string, { keys }: StoreQuarantinedEvent): NodeWarning {
+  const { code, advice } = quarantineFinding(store, keys.length)
+  const named = keys.slice(0, MAX_LISTED_KEYS).map(escapeForTerminal).join(', ')
+  const list = keys.length > MAX_LISTED_KEYS ? `${named} and others` : named
+  const problem = `this replica or a restored backup is older than deletions are remembered, so keys that may have been deleted were set aside: ${list}`
+  return { code, message: `store "${store}": ${problem}. ${advice}`, peer: `store ${store}` }
+}
+
+/** Builds the finding for a quarantine that is not empty. */
+export function quarantineFinding(store: string, size: number): Finding {
+  return {
+    code: 'ERR_STORE_QUARANTINE',
+    message: `store "${store}" has set aside ${plural(size, 'key')} that came from an old replica or backup and may have been deleted`,
+    advice: `List them with \`hearsay store quarantine --store ${store}\` and add --restore or --discard, or use store.quarantine`,
+  }
+}
+
+/** Builds the finding for a replica that is known to lack records. */
+export function incompleteFinding(store: string): Finding {
+  return {
+    code: 'ERR_STORE_INCOMPLETE',
+    message: `store "${store}" lacks records, because the only complete replica failed while another was syncing from it`,
+    advice: 'Start that node again, or restore a backup',
+  }
+}
+
+/** Builds the finding for a peer that has opened a store with other settings. */
+export function settingsFinding(store: string, member: string, difference: string): Finding {
+  return {
+    code: 'ERR_STORE_SETTINGS',
+    message: `store "${store}" has other settings on ${member}: ${escapeForTerminal(difference)}`,
+    advice: 'Open the store with the same settings on all nodes, or they may read and accept different values',
+  }
+}
+
+/** Builds the warning for a peer whose clock differs from this node's. */
+export function clockWarning(context: Context, { peer, skewMs }: StoreClockSkewEvent): NodeWarning {
+  const skew = `${formatDurationUnits(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'}`
+  const effect = 'which skews expiry times and the order of concurrent writes'
+  return {
+    code: 'ERR_CLOCK_SKEW',
+    message: `the clock of ${nameOf(context, peer)} is ${skew} this node's, ${effect}: synchronize the clocks with NTP`,
+    peer: context.membership.addressOf(peer),
+  }
+}
+
+/** Describes a store that no peer has confirmed. */
+export function unconfirmedStore(
+  name: string,
+  reason: UnconfirmedState['reason'],
+  isOnDisk: boolean,
+): UnconfirmedState {
+  const problem =
+    reason === 'no-peer' ? `no peer could take over store "${name}"` : `no peer confirmed store "${name}" in time`
+  const outcome = isOnDisk
+    ? "its records remain in this node's folder, so open it again to share them"
+    : 'what no other node has received is lost; keep the store open on another node, or make it durable'
+  return { kind: 'store', name, reason, isOnDisk, message: `${problem}: ${outcome}` }
+}
+
+/** Describes a durable store of which only in-memory replicas remain. */
+export function unconfirmedOnDisk(name: string): UnconfirmedState {
+  const message = `only in-memory replicas of store "${name}" remain: keep this node's folder until another node has the store on disk`
+  return { kind: 'store', name, reason: 'no-peer', isOnDisk: true, message }
+}
+
+/** Describes a quarantine, which is never handed over. */
+export function unconfirmedQuarantine(name: string, size: number, isOnDisk: boolean): UnconfirmedState {
+  const outcome = isOnDisk ? "it remains in this node's folder" : 'it is lost'
+  const message = `store "${name}" has ${plural(size, 'quarantined key')}, and a quarantine is not handed over: ${outcome}`
+  return { kind: 'quarantine', name, reason: 'no-peer', isOnDisk, message }
+}

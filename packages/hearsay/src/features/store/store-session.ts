@@ -1,0 +1,139 @@
+import { badOption, checkString } from '../../base/errors.ts'
+import type { CausalSession } from './protocol/replica/session.ts'
+import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
+import { awaitReady } from '../../plugin-api/ready.ts'
+import type { OpenStore } from './open-store.ts'
+import type { StoredEntry, StoredWrite, StoredWriteOptions, StoreInput, WriteAckOptions } from './store-api.ts'
+import { validateAckOptions, validateSet, validateWrites } from './validate-options.ts'
+
+/**
+ * A causally consistent view of a store for one client: it reads its own writes, its reads are monotonic, and it never
+ * sees a write before the writes that it depends on. A client that moves to another node passes its {@link token}
+ * along.
+ *
+ * Source: Lloyd, Freedman, Kaminsky, Andersen, "Don't settle for eventual" (COPS), SOSP 2011.
+ *
+ * @example
+ * const session = store.session(token)
+ * await session.ready()
+ * session.get('carts/7')
+ */
+export class StoreSession<T = Uint8Array> {
+  readonly #session: CausalSession
+  readonly #store: OpenStore<T>
+
+  /** @internal Use `store.session`. */
+  constructor(store: OpenStore<T>, session: CausalSession) {
+    this.#session = session
+    this.#store = store
+  }
+
+  /**
+   * The session's causal dependencies as a base64url string, suitable for a cookie or a header. Read it after the last
+   * write has resolved, and pass it to `store.session` to resume the session on any node.
+   *
+   * @throws {HearsayError} `ERR_TOO_MANY_DEPENDENCIES` or `ERR_CLOSED`.
+   * @example
+   * const response = new Response('saved', { headers: { 'x-session': session.token } })
+   */
+  get token(): string {
+    return encodeToken(this.#store.read(() => this.#session.token))
+  }
+
+  /**
+   * Resolves when this node has every write that the token depends on. Until then, reads and writes fail with
+   * `ERR_NOT_CAUGHT_UP`.
+   *
+   * @param options - `timeoutMs` defaults to 60,000.
+   * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED` or `ERR_CLOSED`.
+   * @example
+   * await session.ready({ timeoutMs: 2000 })
+   */
+  async ready(options: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal } = {}): Promise<void> {
+    const { context, subject, pending } = this.#store
+    this.#store.assertOpen()
+    let stop = (): void => {}
+    const catchUp = (): Promise<void> => new Promise((resolve) => (stop = this.#session.onceCaughtUp(resolve)))
+    const session = { subject: `a session of ${subject}`, missing: [], catchUp }
+    const node = { ready: Promise.resolve() } // the token says what is needed, so the node need not have joined
+    await awaitReady({ host: context.host, node }, session, pending, options).finally(() => stop())
+  }
+
+  /**
+   * Reads a key. The value becomes a dependency of the session's next write.
+   *
+   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` before {@link ready}; `ERR_CORRUPT`; `ERR_CLOSED`.
+   * @example
+   * const cart = session.get('carts/7')?.text
+   */
+  get(key: string): StoredEntry<T> | undefined {
+    const entry = this.#store.read(() => this.#session.get(checkString('a key', key)))
+    return entry && this.#store.decode(key, entry)
+  }
+
+  /**
+   * Returns the entries whose keys start with `prefix`, in key order.
+   *
+   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` or `ERR_CLOSED`.
+   * @example
+   * const keys = session.entries('carts/').map(([key]) => key)
+   */
+  entries(prefix = ''): [key: string, entry: StoredEntry<T>][] {
+    return [...this.#store.decodeAll(this.#session.entries(checkString('a prefix', prefix)))]
+  }
+
+  /**
+   * Writes a value. Resolves when it is durable on this node, or on `replicas` nodes.
+   *
+   * @throws {HearsayError} See {@link batch}.
+   * @example
+   * await session.set('carts/7', 'tea')
+   */
+  async set(key: string, value: StoreInput<T>, options?: StoredWriteOptions): Promise<void> {
+    validateSet(key, value, options)
+    await this.#store.write(this.#session, [{ key, value, ttlMs: options?.ttlMs, seen: options?.seen }], options)
+  }
+
+  /**
+   * Deletes a key. Resolves like {@link set}.
+   *
+   * @throws {HearsayError} See {@link batch}.
+   * @example
+   * await session.delete('carts/7')
+   */
+  delete(key: string, options?: WriteAckOptions): Promise<void> {
+    return this.batch([{ key, value: undefined }], options)
+  }
+
+  /**
+   * Applies several writes atomically: every session on every node sees all of them or none. Resolves like
+   * {@link set}.
+   *
+   * @throws {HearsayError} The errors of `ReplicatedStore.batch`; also `ERR_NOT_CAUGHT_UP` or
+   *   `ERR_TOO_MANY_DEPENDENCIES`, in which case nothing was written.
+   * @example
+   * await session.batch([
+   *   { key: 'orders/9', value: 'tea' },
+   *   { key: 'carts/7', value: undefined },
+   * ])
+   */
+  async batch(writes: readonly StoredWrite<T>[], options?: WriteAckOptions): Promise<void> {
+    validateAckOptions(options)
+    validateWrites(writes)
+    await this.#store.write(this.#session, writes, options)
+  }
+}
+
+function encodeToken(bytes: Uint8Array): string {
+  return toBase64(bytes).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')
+}
+
+/**
+ * Decodes a session token from base64url.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if it is malformed.
+ */
+export function decodeToken(token: string): Uint8Array {
+  const bytes = fromBase64(checkString('a session token', token).replaceAll('-', '+').replaceAll('_', '/'))
+  if (bytes === undefined) throw badOption('invalid session token: it is not base64url')
+  return bytes
+}

@@ -1,0 +1,200 @@
+import { HearsayError } from '../../base/errors.ts'
+import type { Host } from '../../host/host.ts'
+import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import { Waiters } from '../../plugin-api/waiters.ts'
+import type {
+  StrongCallOptions,
+  StrongChange,
+  StrongLease,
+  StrongRange,
+  StrongResult,
+  StrongSnapshot,
+  StrongStatus,
+  StrongStore,
+  StrongTransaction,
+} from './api.ts'
+import { checkLeaseId, checkRange, checkRevision, checkTransaction, checkTtl } from './validate.ts'
+
+const DEFAULT_TIMEOUT_MS = 5000
+const MIN_BACKOFF_MS = 20
+const MAX_BACKOFF_MS = 500
+/** A call that can be repeated gives each attempt half of the remaining time, but at least this much. */
+const MIN_ATTEMPT_MS = 1000
+
+/** The changes in a range up to a revision. There may be none. */
+export interface ChangeBatch {
+  readonly revision: number
+  readonly changes: readonly StrongChange[]
+}
+
+/**
+ * Single attempts to reach a store. An attempt settles as soon as its signal aborts. It rejects with `ERR_UNAVAILABLE`
+ * if it was certainly not applied, and with `ERR_OUTCOME_UNKNOWN` if it may have been. Other errors are final.
+ */
+export interface StrongBackend {
+  transact(transaction: StrongTransaction, signal: AbortSignal): Promise<StrongResult>
+  grantLease(ttlMs: number, signal: AbortSignal): Promise<StrongLease>
+  renewLease(id: string, signal: AbortSignal): Promise<boolean>
+  revokeLease(id: string, signal: AbortSignal): Promise<void>
+  watch(range: StrongRange, afterRevision: number, signal: AbortSignal): AsyncIterable<ChangeBatch>
+  status(signal: AbortSignal): Promise<StrongStatus>
+  close?(): void
+}
+
+/** A `read` changes nothing that matters, an `idempotent` write can be sent twice, and any other `write` cannot. */
+type CallKind = 'read' | 'idempotent' | 'write'
+
+/** Adds validation, deadlines, safe retries and the resumption of watches to a backend. */
+export class StrongClient implements StrongStore {
+  readonly #backend: StrongBackend
+  readonly #clock: Pick<Host, 'schedule' | 'elapsed'>
+  readonly #backoffs: Waiters
+  readonly #running = new Set<AbortController>()
+  #closed: HearsayError | undefined
+
+  constructor(backend: StrongBackend, clock: Pick<Host, 'schedule' | 'elapsed'>) {
+    this.#backend = backend
+    this.#clock = clock
+    this.#backoffs = new Waiters(clock)
+  }
+
+  async read(range: StrongRange, options?: StrongCallOptions): Promise<StrongSnapshot> {
+    checkRange(range)
+    const { revision, results } = await this.transact({ operations: [{ ...range, type: 'get' }] }, options)
+    return { revision, entries: results[0] ?? [] }
+  }
+
+  async transact(transaction: StrongTransaction, options?: StrongCallOptions): Promise<StrongResult> {
+    checkTransaction(transaction)
+    const kind = transaction.operations.every(({ type }) => type === 'get') ? 'read' : 'write'
+    return this.#call(kind, options, (signal) => this.#backend.transact(transaction, signal))
+  }
+
+  async grantLease(ttlMs: number, options?: StrongCallOptions): Promise<StrongLease> {
+    checkTtl('ttlMs', ttlMs)
+    return this.#call('read', options, (signal) => this.#backend.grantLease(ttlMs, signal)) // a spare lease expires
+  }
+
+  async renewLease(id: string, options?: StrongCallOptions): Promise<boolean> {
+    checkLeaseId(id)
+    return this.#call('read', options, (signal) => this.#backend.renewLease(id, signal))
+  }
+
+  async revokeLease(id: string, options?: StrongCallOptions): Promise<void> {
+    checkLeaseId(id)
+    await this.#call('idempotent', options, (signal) => this.#backend.revokeLease(id, signal))
+  }
+
+  status(options?: StrongCallOptions): Promise<StrongStatus> {
+    return this.#call('read', options, (signal) => this.#backend.status(signal))
+  }
+
+  watch(range: StrongRange, options: Parameters<StrongStore['watch']>[1]): ReturnType<StrongStore['watch']> {
+    checkRange(range)
+    checkOptionTypes(options, { afterRevision: ['number'], signal: ['object'] })
+    checkRevision('afterRevision', options.afterRevision)
+    const stop = new AbortController()
+    const batches = this.#watch(range, options.afterRevision, stop, options.signal)
+    const finish = batches.return.bind(batches)
+    batches.return = (value) => {
+      stop.abort() // a generator returns only after its pending next()
+      return finish(value)
+    }
+    return batches
+  }
+
+  async close(): Promise<void> {
+    this.#closed ??= new HearsayError('ERR_CLOSED', 'the strong store is closed')
+    this.#backoffs.close(this.#closed)
+    for (const controller of this.#running) controller.abort()
+    this.#backend.close?.()
+  }
+
+  async *#watch(
+    range: StrongRange,
+    afterRevision: number,
+    stop: AbortController,
+    outer: AbortSignal | undefined,
+  ): AsyncGenerator<readonly StrongChange[], void> {
+    const { signal } = stop
+    const unlink = this.#link(stop, outer)
+    try {
+      for (let after = afterRevision, backoffMs = MIN_BACKOFF_MS; !signal.aborted; ) {
+        try {
+          for await (const { revision, changes } of this.#backend.watch(range, after, signal)) {
+            after = Math.max(after, revision)
+            backoffMs = MIN_BACKOFF_MS
+            if (changes.length > 0 && !signal.aborted) yield changes
+          }
+        } catch (error) {
+          if (!isTransient(error) && !signal.aborted) throw error
+        }
+        await this.#backoff(backoffMs, signal)
+        backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)
+      }
+    } finally {
+      unlink()
+    }
+  }
+
+  async #call<T>(
+    kind: CallKind,
+    options: StrongCallOptions = {},
+    send: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    checkOptionTypes(options, { timeoutMs: ['number'], signal: ['object'] })
+    checkDelay('timeoutMs', options.timeoutMs)
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options
+    const deadline = this.#clock.elapsed() + timeoutMs
+    let failure: HearsayError | undefined
+    let unknown: HearsayError | undefined
+    for (let backoffMs = MIN_BACKOFF_MS; ; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
+      const remainingMs = deadline - this.#clock.elapsed()
+      if (this.#closed !== undefined) throw unknown ?? this.#closed
+      if (signal?.aborted === true)
+        throw unknown ?? new HearsayError('ERR_ABORTED', 'the call was aborted', { cause: signal.reason })
+      if (failure !== undefined && remainingMs < 1) {
+        const message = `the strong store was unavailable for ${Math.round(timeoutMs)} ms: ${failure.message}`
+        throw unknown ?? new HearsayError('ERR_UNAVAILABLE', message, { cause: failure })
+      }
+      const attempt = new AbortController()
+      const unlink = this.#link(attempt, signal)
+      const limitMs = kind === 'write' ? remainingMs : Math.min(remainingMs, Math.max(MIN_ATTEMPT_MS, remainingMs / 2))
+      const cancelTimer = this.#clock.schedule(Math.ceil(limitMs), () => attempt.abort())
+      try {
+        return await send(attempt.signal)
+      } catch (error) {
+        if (!isTransient(error)) throw unknown ?? error
+        failure = error
+        if (error.code === 'ERR_OUTCOME_UNKNOWN' && kind !== 'read')
+          unknown = new HearsayError(error.code, `the write may or may not have been applied: ${error.message}`)
+        if (unknown !== undefined && kind === 'write') throw unknown
+      } finally {
+        cancelTimer()
+        unlink()
+      }
+      await this.#backoff(Math.min(backoffMs, deadline - this.#clock.elapsed()), signal)
+    }
+  }
+
+  /** Aborts a controller with a signal, and when the store closes. Returns a function that undoes this. */
+  #link(controller: AbortController, signal: AbortSignal | undefined): () => void {
+    const abort = (): void => controller.abort()
+    if (this.#closed !== undefined || signal?.aborted === true) abort()
+    this.#running.add(controller)
+    signal?.addEventListener('abort', abort)
+    return () => {
+      this.#running.delete(controller)
+      signal?.removeEventListener('abort', abort)
+    }
+  }
+
+  /** Sleeps. It ends early when the signal aborts or the store closes. */
+  async #backoff(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+    await this.#backoffs.sleep(timeoutMs, signal).catch(() => {})
+  }
+}
+
+function isTransient(error: unknown): error is HearsayError {
+  return error instanceof HearsayError && (error.code === 'ERR_UNAVAILABLE' || error.code === 'ERR_OUTCOME_UNKNOWN')
+}

@@ -1,0 +1,167 @@
+import { badOption, errorMessage, HearsayError, type HearsayErrorCode } from '../../base/errors.ts'
+import type { ClosableStorage } from '../../host/host.ts'
+import { checkOptionTypes } from '../../node/option-types.ts'
+import type { Plugin } from '../../node/plugin.ts'
+import { RemoteError, type RpcApi, rpc } from '../rpc/index.ts'
+import type { Context } from '../../plugin-api/context.ts'
+import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
+import { decodeStructured, encodeStructured } from '../../plugin-api/structured-codec.ts'
+import type { StrongRange, StrongStore, StrongTransaction } from './api.ts'
+import { type ChangeBatch, type StrongBackend, StrongClient } from './client.ts'
+import { POLL_MS, StrongEngine } from './engine.ts'
+import { checkLeaseId, checkRange, checkRevision, checkTransaction, checkTtl } from './validate.ts'
+
+const METHOD = 'hearsay.strong-store'
+const DEFAULT_MAX_BYTES = 268_435_456
+/** The client has its own deadline, which aborts the request. */
+const NO_TIMEOUT_MS = 0x7fffffff
+/** The errors after which an rpc request may have run. */
+const INTERRUPTIONS: readonly unknown[] = ['ERR_MEMBER_LOST', 'ERR_TIMEOUT', 'ERR_ABORTED', 'ERR_CLOSED']
+
+/** Options for {@link embeddedStore}. */
+export interface EmbeddedStoreOptions {
+  /** The name of the one node that holds the data. It must be the same on all nodes. */
+  readonly server: string
+  /** The folder in which that node saves the data. Default: none, so its restart loses all keys and leases. */
+  readonly path?: string | undefined
+  /** The limit on the size of the data, all of which is kept in memory. Default: 256 MiB. */
+  readonly maxBytes?: number | undefined
+}
+
+/** The API that the `embeddedStore` plugin adds to a node. */
+export interface EmbeddedStoreApi {
+  /** It is closed with the node. */
+  readonly strongStore: StrongStore
+}
+
+type Request =
+  | readonly ['transact', StrongTransaction]
+  | readonly ['grant', ttlMs: number]
+  | readonly ['renew' | 'revoke', id: string]
+  | readonly ['poll', StrongRange, afterRevision: number]
+  | readonly ['status']
+
+/** An error that the server has decided on is part of its response. Any other error leaves the outcome unknown. */
+type Response = { readonly result: unknown } | { readonly code: HearsayErrorCode; readonly message: string }
+
+/**
+ * A {@link StrongStore} on one named node, which the other nodes reach through rpc. It is not highly available: while
+ * that node is down, all calls fail. Use `etcdStore()` in production.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION`
+ * @example
+ * const node = await createNode({ name: 'db', plugins: [embeddedStore({ server: 'db', path: 'strong' })] })
+ * const { entries } = await node.strongStore.read({ prefix: 'config/' })
+ */
+export function embeddedStore(options: EmbeddedStoreOptions): Plugin<EmbeddedStoreApi> {
+  checkOptionTypes(options, { server: ['string'], path: ['string'], maxBytes: ['number'] })
+  const { server = '', path, maxBytes = DEFAULT_MAX_BYTES } = options as Partial<EmbeddedStoreOptions>
+  if (server === '') throw badOption('the embedded store needs "server", the name of the node that holds the data')
+  if (path === '' || !(maxBytes > 0)) throw badOption('"path" must not be empty, and "maxBytes" must be above 0')
+  return {
+    name: 'embedded-store',
+    setup(context) {
+      const requests = context.use(rpc())
+      if (context.node.name === server) serve(context, requests, path, maxBytes)
+      const strongStore = new StrongClient(connect(requests, server), context.host)
+      context.hook('closing', () => strongStore.close())
+      return { strongStore }
+    },
+  }
+}
+
+function serve(context: Context, requests: RpcApi, path: string | undefined, maxBytes: number): void {
+  const { host, node } = context
+  let storage: ClosableStorage | undefined
+  let engine: StrongEngine | undefined
+  const disk = context.use(diskMonitor())
+  const onFailure = (error: Error): void => {
+    const message = `the embedded store cannot write to its disk, and refuses calls until it can: ${error.message}`
+    const resume = engine?.suspend(message)
+    disk.report('the embedded store', path ?? '', error, async () => {
+      await storage?.retry?.()
+      resume?.()
+    })
+    context.warn({ code: 'ERR_FILE', message, peer: 'embedded store', cause: error })
+  }
+  context.hook('start', async () => {
+    if (path !== undefined) storage = await host.openStorage(path, onFailure)
+    const started = (engine = new StrongEngine(host, storage, maxBytes))
+    requests.handle(METHOD, async (payload, call) => {
+      try {
+        const result = await execute(started, node.address, decodeStructured(payload) as Request, call)
+        return encodeStructured({ result } satisfies Response)
+      } catch (error) {
+        if (!(error instanceof HearsayError)) throw error
+        return encodeStructured({ code: error.code, message: error.message } satisfies Response)
+      }
+    })
+  })
+  context.hook('leave', () => engine?.stop(`${node.name} is leaving the cluster`))
+  context.hook('close', async () => {
+    engine?.fail(`${node.name} was closed`)
+    await storage?.close?.()
+  })
+}
+
+/** Validates a request again, because it comes from the network, and runs it. */
+function execute(engine: StrongEngine, address: string, request: Request, call: { signal: AbortSignal }): unknown {
+  switch (request[0]) {
+    case 'transact':
+      checkTransaction(request[1])
+      return engine.transact(request[1])
+    case 'grant':
+      checkTtl('ttlMs', request[1])
+      return engine.grantLease(request[1])
+    case 'renew':
+    case 'revoke':
+      checkLeaseId(request[1])
+      return request[0] === 'renew' ? engine.renewLease(request[1]) : engine.revokeLease(request[1])
+    case 'poll':
+      checkRange(request[1])
+      checkRevision('afterRevision', request[2])
+      return engine.poll(request[1], request[2], call.signal)
+    case 'status':
+      return engine.transact({ operations: [] }).then(() => ({ leader: address, peers: [address] }))
+    default:
+      throw new HearsayError('ERR_UNSUPPORTED', 'the embedded store does not know this request')
+  }
+}
+
+function connect(requests: RpcApi, server: string): StrongBackend {
+  const call = async <T>(message: Request, signal: AbortSignal, timeoutMs = NO_TIMEOUT_MS): Promise<T> => {
+    const payload = await requests
+      .request(server, METHOD, encodeStructured(message), { signal, timeoutMs })
+      .catch((cause: unknown) => {
+        const { code } = cause as { readonly code?: unknown }
+        if (code === 'ERR_TOO_LARGE' && message[0] === 'transact' && message[1].operations.every(isGet))
+          throw new HearsayError(code, 'the result exceeds 16 MiB: read a longer prefix')
+        const mayHaveRun = cause instanceof RemoteError || INTERRUPTIONS.includes(code)
+        const reason = signal.aborted ? 'no response' : errorMessage(cause)
+        const text = code === 'ERR_NO_HANDLER' ? 'it is starting, or is not configured as the server' : reason
+        const failure = `the embedded store on "${server}": ${text}`
+        throw new HearsayError(mayHaveRun ? 'ERR_OUTCOME_UNKNOWN' : 'ERR_UNAVAILABLE', failure, { cause })
+      })
+    const response = decodeStructured(payload) as Response
+    if ('code' in response) throw new HearsayError(response.code, response.message)
+    return response.result as T
+  }
+  return {
+    transact: (transaction, signal) => call(['transact', transaction], signal),
+    grantLease: (ttlMs, signal) => call(['grant', ttlMs], signal),
+    renewLease: (id, signal) => call(['renew', id], signal),
+    revokeLease: (id, signal) => call(['revoke', id], signal),
+    status: (signal) => call(['status'], signal),
+    async *watch(range, afterRevision, signal) {
+      for (let after = afterRevision; ; ) {
+        const batch = await call<ChangeBatch>(['poll', range, after], signal, 1.5 * POLL_MS)
+        after = batch.revision
+        yield batch
+      }
+    },
+  }
+}
+
+function isGet({ type }: { readonly type: string }): boolean {
+  return type === 'get'
+}

@@ -1,0 +1,29 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
+import { badOption } from '../../base/errors.ts'
+import type { MessageId } from './protocol/tracing/arrival-log.ts'
+
+/** Caches the hexadecimal origin, which is the slowest part of formatting an id. */
+const prefixes = new BoundedMap<number, string>(1024)
+
+/** Returns the start of a stream's message ids, which have the form `<origin in hex>-<sequence>`. */
+export function messageIdPrefix(origin: number): string {
+  let prefix = prefixes.get(origin)
+  if (prefix === undefined) {
+    prefix = `${origin.toString(16).padStart(12, '0')}-`
+    prefixes.set(origin, prefix)
+  }
+  return prefix
+}
+
+/**
+ * Parses a message id.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION` if it is malformed.
+ */
+export function parseMessageId(id: string): MessageId {
+  if (typeof id !== 'string') throw badOption(`the message id is of type ${typeof id}, but must be a string`)
+  const [, origin = '', sequence = ''] = /^([0-9a-f]{12})-([1-9]\d{0,14})$/.exec(id) ?? []
+  if (origin !== '') return { origin: Number.parseInt(origin, 16), sequence: Number(sequence) }
+  const example = 'expected an id returned by publish(), such as 0123456789ab-7'
+  throw badOption(`invalid message id ${JSON.stringify(id.slice(0, 64))}: ${example}`)
+}

@@ -1,0 +1,57 @@
+import type { Env, PeerId } from '../../../core/env.ts'
+import type { Peers } from '../../../core/ports.ts'
+import type { Signatures } from '../../../core/signatures.ts'
+import type { Tracer } from './tracing/tracer.ts'
+import type { TopicEvent } from './events.ts'
+import type { TopicProtocolMessage } from './messages.ts'
+import type { RetentionOptions } from './options.ts'
+import type { Retention } from './retention.ts'
+import type { Router } from './router.ts'
+
+/** The interval at which unfinished work is checked. Timeouts are counted in these ticks. */
+export const TICK_MS = 250
+
+/** The topic layer's interface to its node. */
+export interface TopicNode {
+  readonly name: string
+  readonly instance: number
+  /** The other live members that speak the protocol. */
+  readonly peers: Peers & { instanceOf(peer: PeerId): number | undefined }
+  /** Returns a monotonic time in milliseconds that, unlike `Env.now`, advances while the node is paused. */
+  readonly clock: () => number
+  readonly tracer: Pick<Tracer, 'onArrival' | 'onDuplicate'>
+  /** Returns whether this node does not want a publisher's messages for now. Default: never. */
+  readonly isQuarantined?: (name: string) => boolean
+  /** Set in strict mode. */
+  readonly signatures?: Signatures | undefined
+}
+
+/** Counters of the topic layer, in messages. */
+export interface TopicCounters {
+  /** Sent to other nodes, counted once per recipient. */
+  sent: number
+  /** Received for the first time, or published. */
+  delivered: number
+  /** Received again. */
+  duplicates: number
+  /** Received for the first time in a retransmission. */
+  repaired: number
+  /** Reported as lost. A gap of unknown size counts as one. */
+  lost: number
+}
+
+/** The state shared by the parts of the topic layer. */
+export interface TopicContext extends TopicNode {
+  readonly env: Env<TopicProtocolMessage, TopicEvent>
+  readonly options: RetentionOptions
+  readonly router: Router
+  readonly retention: Retention
+  readonly counters: TopicCounters
+  /** Makes sure that a tick follows within `delayMs`, which is {@link TICK_MS} by default. */
+  wake(delayMs?: number): void
+}
+
+/** Returns whether to try again after this many ticks without a response: after 1, 2, 4, 8, 16, 24, 32… */
+export function isRetryDue(ticks: number): boolean {
+  return ticks > 0 && (ticks % 8 === 0 || (ticks & (ticks - 1)) === 0)
+}

@@ -1,0 +1,228 @@
+import type { Codec, CodecName } from '../../plugin-api/codec.ts'
+import type { Verdict } from '../../plugin-api/verdict.ts'
+
+/** The delivery order of a topic. See {@link TopicOptions.order}. */
+export type OrderName = 'none' | 'sender' | 'causal'
+
+/** All values of the `order` option. */
+export const ORDERS: readonly OrderName[] = ['none', 'sender', 'causal']
+
+/** The delivery mode of a topic: `repaired` recovers lost messages, and `best-effort` does not. */
+export type Delivery = 'repaired' | 'best-effort'
+
+/** All values of {@link Delivery}. */
+export const DELIVERIES: readonly Delivery[] = ['repaired', 'best-effort']
+
+/** What happens when a subscriber's buffer is full: `drop` the oldest message, or `block` the publishers. */
+export type OverflowPolicy = 'drop' | 'block'
+
+/** All values of {@link OverflowPolicy}. */
+export const OVERFLOW_POLICIES: readonly OverflowPolicy[] = ['drop', 'block']
+
+/** A message received on a topic or as a broadcast. */
+export interface TopicMessage<T = Uint8Array> {
+  /** An id that is unique in the cluster. Pass it to `node.trace()` to see how the message spread. */
+  readonly id: string
+  /** The topic name. Empty for `node.broadcast()`. */
+  readonly topic: string
+  /** The bytes that were published. All subscribers on this node share them. */
+  readonly payload: Uint8Array
+  /** The payload as UTF-8 text. It is decoded each time that it is read. */
+  readonly text: string
+  /** The payload as decoded by the topic's codec. */
+  readonly value: T
+  /** The name of the publishing member. */
+  readonly from: string
+  /**
+   * The publisher's sequence number on this topic. It starts at 1 and restarts with the publisher. Best-effort messages
+   * are numbered separately.
+   */
+  readonly sequence: number
+  /** The number of network hops: 0 for this node's own messages, and undefined for a message recovered by repair. */
+  readonly hops: number | undefined
+  /** When the message was delivered on this node, in milliseconds since the Unix epoch. */
+  readonly at: number
+}
+
+/** A report of messages that a subscriber has missed, or may have missed. */
+export interface TopicGap {
+  /** The topic name. Empty for broadcasts. */
+  readonly topic: string
+  /**
+   * - `lost`: the messages are no longer retained.
+   * - `unconfirmed`: a publisher is gone without having confirmed that this node has its last messages. Often, none is
+   *   missing.
+   * - `quarantined`: this node has quarantined the publisher. Without a `sequence`, any number may be missing.
+   * - `slow`: an iterator's buffer overflowed.
+   * - `undecodable`: the codec threw `error`.
+   * - `rejected`, `ignored`: the validator returned that verdict.
+   * - `unvalidated`: the validator threw, timed out or returned no verdict.
+   * - `no-quorum`: too few members confirmed the message in time.
+   */
+  readonly reason:
+    | 'lost'
+    | 'unconfirmed'
+    | 'quarantined'
+    | 'slow'
+    | 'undecodable'
+    | 'rejected'
+    | 'ignored'
+    | 'unvalidated'
+    | 'no-quorum'
+  /** The name of the publisher. Undefined if it is unknown, or if there may be several. */
+  readonly from: string | undefined
+  /** The sequence number of the first missed message. Undefined if it is unknown. */
+  readonly sequence: number | undefined
+  /** The number of missed messages. Undefined if it is unknown. */
+  readonly missed: number | undefined
+  /** The cause, if `reason` is `undecodable`, `unvalidated` or `no-quorum`. */
+  readonly error?: unknown
+}
+
+/** Options for `node.topic()`. */
+export interface TopicOptions<T = Uint8Array> {
+  /**
+   * Converts the values that you publish to payloads, and payloads to `message.value`: `'bytes'` (default), `'text'`,
+   * `'json'`, `'structured'` (which also keeps `Date`s, `Map`s, `Set`s, bytes and bigints), or your own {@link Codec}.
+   * The type of a `'json'` or `'structured'` topic is not checked at run time.
+   */
+  readonly codec?: CodecName | Codec<T>
+  /**
+   * The delivery order.
+   *
+   * - `'sender'` (default): FIFO per publisher.
+   * - `'causal'`: also after every message that its publisher had received, if the publisher uses `'causal'` too.
+   * - `'none'`: in order of arrival.
+   */
+  readonly order?: OrderName
+  /**
+   * The delivery mode for messages published through this handle. `'repaired'` (default) recovers lost
+   * messages. `'best-effort'` messages are not retained, recovered or waited for, which suits values that the next message
+   * replaces.
+   */
+  readonly delivery?: Delivery
+  /** Whether to also deliver this node's own messages. Default: `true`. */
+  readonly includeOwn?: boolean
+  /** The maximum number of buffered messages per async iterator. Default: 1024. */
+  readonly limit?: number
+  /**
+   * What happens when an iterator has `limit` messages buffered. `'drop'` (default) drops the oldest message and emits
+   * `gap`. `'block'` makes `publish()` on this topic wait, on every member, until half of the buffer has been read.
+   */
+  readonly overflow?: OverflowPolicy
+  /**
+   * With `overflow: 'block'`, how long a subscriber may go without reading before publishers stop waiting for it, in
+   * milliseconds. It then drops messages until it has caught up. Default: 30000.
+   */
+  readonly blockTimeoutMs?: number
+  /**
+   * Checks each message from another member before this handle delivers it. Messages stay in order, and each one that
+   * is not accepted causes a `gap`. Only `'reject'` counts against the publisher. If the function throws, times out or
+   * returns anything else, the node also emits an `ERR_CALLBACK` warning. Up to 64 calls per publisher run at once.
+   *
+   * Only one handle per topic can subscribe with `validate` or `confirm`. Another throws `ERR_BUSY` when it subscribes.
+   */
+  validate?(this: void, message: TopicMessage<T>): Verdict | PromiseLike<Verdict>
+  /** How long one call of `validate` may take, in milliseconds, at most 60000. Default: 5000. */
+  readonly validationTimeoutMs?: number
+  /**
+   * Delivers a message from another member only after other members have confirmed it. It needs the `crossValidation()`
+   * plugin: otherwise `node.topic()` throws `ERR_UNSUPPORTED`.
+   */
+  readonly confirm?: ConfirmOptions
+  /** Closes the topic when aborted. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * Requires `quorum` of `members` confirmations. A member confirms a message if it has received the same payload under the
+ * same id, and its own validator has accepted it. The publisher and this node are never asked.
+ */
+export interface ConfirmOptions {
+  /** The number of confirmations that a message needs, from 1 to 1024. */
+  readonly quorum: number
+  /** How many members are asked, chosen at random. Default: the length of `names`, or else `2 * quorum - 1`. */
+  readonly members?: number
+  /** Only members with these names are asked. Default: all live members that have the plugin. */
+  readonly names?: readonly string[]
+  /** Only members that have all of these tags are asked. Members choose their own tags. */
+  readonly tags?: Readonly<Record<string, string>>
+  /** How long to wait for the quorum, in milliseconds, at most 60000. Default: 5000. */
+  readonly timeoutMs?: number
+}
+
+/** The number of messages that handles with `validate` or `confirm` have accepted, or skipped for each gap reason. */
+export interface ValidationStats {
+  readonly accepted: number
+  readonly rejected: number
+  readonly ignored: number
+  readonly unvalidated: number
+  readonly noQuorum: number
+}
+
+/** Options for `topic.publish()`. */
+export interface PublishOptions {
+  /**
+   * Ends the wait when aborted. A publish that is waiting for slow subscribers rejects with `ERR_ABORTED`, and its
+   * message is not sent. A publish that is waiting for a congested connection resolves, because its message is already
+   * queued.
+   */
+  readonly signal?: AbortSignal
+}
+
+/** The result of `topic.publish()` or `node.broadcast()`. */
+export interface PublishResult {
+  /** The message id, as subscribers see it in {@link TopicMessage}. */
+  readonly id: string
+  /** The per-publisher sequence number. */
+  readonly sequence: number
+  /**
+   * The number of other members that this node knew to subscribe. Subscribers that it learns of later also get the
+   * message, so this is 0 for a node's first message unless you have awaited `topic.ready()`.
+   */
+  readonly sentTo: number
+}
+
+/** The events that a topic emits: `message` for each message, and `gap` for messages that will not be delivered. */
+export interface TopicEvents<T = Uint8Array> {
+  message: [message: TopicMessage<T>]
+  gap: [gap: TopicGap]
+}
+
+/** Pub/sub statistics: counters since the node started, and current values. */
+export interface BroadcastStats {
+  /** The other live members that have broadcasts enabled. */
+  readonly peers: number
+  /** The topics that this node subscribes to. */
+  readonly subscriptions: number
+  /** Messages sent to other members, counted once per recipient. Includes forwarded and retransmitted ones. */
+  readonly sent: number
+  /** Distinct messages received or published by this node. */
+  readonly delivered: number
+  /** Redundant copies received. */
+  readonly duplicates: number
+  /** Messages recovered by repair. */
+  readonly repaired: number
+  /** Messages that could not be recovered. A loss of unknown size counts as one. */
+  readonly lost: number
+  /** Bytes currently retained for retransmission. */
+  readonly retainedBytes: number
+  /** Messages currently buffered for local subscribers. */
+  readonly buffered: number
+  /** Messages dropped because a local subscriber was too slow. */
+  readonly missed: number
+  /** Local subscribers that are currently blocking publishers. */
+  readonly blockingSubscribers: number
+  /** Local publishes that had to wait for a slow subscriber on any member. */
+  readonly blockedPublishes: number
+}
+
+/** Options for `topic.ready()`. */
+export interface ReadyOptions {
+  /** Also waits until this many other members with broadcasts enabled are alive. Default: 0. */
+  readonly minPeers?: number
+  /** Rejects the wait with `ERR_TIMEOUT` after this many milliseconds. Default: 60000. */
+  readonly timeoutMs?: number
+  /** Rejects the wait with `ERR_ABORTED` when aborted. */
+  readonly signal?: AbortSignal
+}

@@ -1,0 +1,324 @@
+import { EventEmitter } from 'events'
+import { HearsayError } from '../../base/errors.ts'
+import type { Host } from '../../host/host.ts'
+import type { BoundedStreamOptions } from '../../node/bounded-stream.ts'
+import { safely } from '../../node/safely.ts'
+import type { PublishMode } from './protocol/publisher.ts'
+import { type Codec, decodeText, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
+import type { Backpressure } from './backpressure.ts'
+import type {
+  OrderName,
+  PublishOptions,
+  PublishResult,
+  ReadyOptions,
+  TopicEvents,
+  TopicGap,
+  TopicMessage,
+  TopicOptions,
+} from './topic-api.ts'
+import { checkIteratorOptions, checkPublishOptions, checkReadyOptions } from './topic-options.ts'
+import { BlockingSubscriber, type SubscriberHost, TopicSubscriber } from './topic-subscriber.ts'
+import type { QueueOutput, ValidationQueue } from './validation-queue.ts'
+
+/** A message before its payload is decoded. */
+export type RawMessage = Omit<TopicMessage, 'text' | 'value'>
+
+/** A topic handle, as its node sees it. */
+export interface Subscription {
+  readonly name: string
+  readonly order: OrderName
+  readonly includesOwn: boolean
+  /** Set if the handle has `validate` or `confirm`. */
+  readonly queue: Pick<ValidationQueue<unknown>, 'after' | 'close'> | undefined
+  /** Returns the number of messages buffered in its iterators. */
+  waiting(): number
+  /** Returns whether a batch is for this handle, given a time that is no earlier than its publication. */
+  accepts(stream: object, at: number): boolean
+  deliver(message: RawMessage): void
+  emitGap(gap: TopicGap): void
+  close(): void
+}
+
+/** The node operations that a topic depends on. */
+export interface TopicHost {
+  readonly clock: Pick<Host, 'now' | 'elapsed' | 'schedule'>
+  readonly backpressure: Pick<Backpressure, 'hold' | 'release'>
+  readonly isClosed: boolean
+  onMissed(topic: string): void
+  /** Copies the payload before it returns. */
+  publish(
+    topic: string,
+    payload: Uint8Array,
+    mode: PublishMode,
+    signal?: AbortSignal,
+  ): Promise<PublishResult> | PublishResult
+  flush(): void
+  ready(isSubscribed: boolean, options: ReadyOptions): Promise<void>
+  /** Returns a queue if the options need one. @throws {HearsayError} `ERR_BUSY` if the topic already has one. */
+  createQueue<T>(topic: string, options: TopicOptions<T>, output: QueueOutput<T>): ValidationQueue<T> | undefined
+  subscribe(subscription: Subscription): void
+  unsubscribe(subscription: Subscription): void
+}
+
+/** The default of `blockTimeoutMs`. */
+const BLOCK_TIMEOUT_MS = 30_000
+
+/** A class, so that `text` is decoded only if it is read. */
+class Message<T> implements TopicMessage<T> {
+  readonly id: string
+  readonly topic: string
+  readonly payload: Uint8Array
+  readonly value: T
+  readonly from: string
+  readonly sequence: number
+  readonly hops: number | undefined
+  readonly at: number
+
+  constructor(raw: RawMessage, value: T) {
+    this.id = raw.id
+    this.topic = raw.topic
+    this.payload = raw.payload
+    this.value = value
+    this.from = raw.from
+    this.sequence = raw.sequence
+    this.hops = raw.hops
+    this.at = raw.at
+  }
+
+  get text(): string {
+    return decodeText(this.payload)
+  }
+}
+
+/**
+ * A handle for publishing and subscribing to a pub/sub topic. Create one with `node.topic()`.
+ *
+ * The handle subscribes when it gets its first listener or iterator, and stays subscribed until it is closed. Each message
+ * that is published from then on reaches every listener and iterator once, or is reported by a `gap` event.
+ *
+ * @typeParam T - The type of the values, as determined by the `codec` option.
+ * @example
+ * const orders = node.topic('orders')
+ * orders.on('gap', ({ from }) => console.warn(`missed orders from ${from}`))
+ * for await (const { from, text } of orders) console.log(from, text)
+ */
+export class Topic<T = Uint8Array>
+  extends EventEmitter<TopicEvents<T>>
+  implements AsyncIterable<TopicMessage<T>>, Disposable
+{
+  readonly name: string
+  readonly #host: TopicHost
+  readonly #options: TopicOptions<T>
+  readonly #codec: Codec<T>
+  readonly #mode: PublishMode
+  readonly #subscribers = new Set<TopicSubscriber>()
+  readonly #close = (): void => this.close()
+  #subscription: Subscription | undefined
+  #queue: ValidationQueue<T> | undefined
+  #isClosed = false
+
+  /** @internal Use `node.topic()`. */
+  constructor(host: TopicHost, name: string, options: TopicOptions<T>) {
+    super()
+    this.#host = host
+    this.name = name
+    this.#options = { ...options }
+    this.#codec = resolveCodec(options.codec) as Codec<T>
+    this.#mode = options.delivery === 'best-effort' ? 'best-effort' : options.order === 'causal' ? 'causal' : 'reliable'
+    this.#subscribeOnListener()
+    options.signal?.addEventListener('abort', this.#close, { once: true })
+  }
+
+  /** Whether this handle, or its node, has been closed. */
+  get isClosed(): boolean {
+    return this.#isClosed || this.#host.isClosed
+  }
+
+  /** The number of messages buffered in this handle's iterators. */
+  get waiting(): number {
+    let waiting = 0
+    for (const { length } of this.#subscribers) waiting += length
+    return waiting
+  }
+
+  /**
+   * Publishes a message to every subscriber of this topic.
+   *
+   * Resolves once the message is queued for sending, not when it has been delivered. Subscribers that miss it recover it
+   * from this node, or receive a `gap` event if it is no longer retained. End a process with `node.leave()`, which waits
+   * for the subscribers.
+   *
+   * It waits while a subscriber is about 1 MiB behind on this topic, or a subscriber with `overflow: 'block'` is full.
+   * It does not wait for a subscriber that has made no progress for about a second. Other topics do not delay it. Await
+   * each call when you publish a burst.
+   *
+   * @param value - A value for the topic's codec. By default, a string (sent as UTF-8) or bytes. At most 16 MiB when
+   *   encoded.
+   * @returns The message id and its per-publisher sequence number.
+   * @throws {HearsayError} `ERR_TOO_LARGE` if the payload exceeds the limit; `ERR_BAD_OPTION` if the codec rejects the
+   *   value, or `ERR_NOT_PLAIN` if that codec is `'structured'`; `ERR_ABORTED`; `ERR_CLOSED` if the topic or the node is
+   *   closed. Nothing is sent in these cases.
+   * @example
+   * await node.topic('orders').publish('order 42')
+   */
+  async publish(value: [T] extends [Uint8Array] ? T | string : T, options?: PublishOptions): Promise<PublishResult> {
+    if (options !== undefined) checkPublishOptions(options)
+    const payload = encodeValue(this.#codec, value)
+    if (this.#isClosed && !this.#host.isClosed)
+      throw new HearsayError('ERR_CLOSED', `topic "${this.name}" is closed: open it again with node.topic()`)
+    return this.#host.publish(this.name, payload, this.#mode, options?.signal)
+  }
+
+  /**
+   * Sends the messages that this node has published so far, instead of when the current callback returns. Call it before
+   * slow synchronous work. Each call costs a write per subscriber, so do not call it for each message of a burst.
+   *
+   * @example
+   * void topic.publish('order 42')
+   * topic.flush()
+   */
+  flush(): void {
+    this.#host.flush()
+  }
+
+  /**
+   * Resolves once the node is ready and has exchanged subscriptions: the publishers know of this handle if it has
+   * subscribed, and otherwise this node knows the subscribers. It waits for every live member, including suspects.
+   *
+   * Only best-effort messages need this. The others are delivered or reported without it.
+   *
+   * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_BAD_OPTION`, `ERR_ABORTED` or `ERR_CLOSED`.
+   * @example
+   * await topic.ready({ timeoutMs: 5000 })
+   */
+  async ready(options: ReadyOptions = {}): Promise<void> {
+    checkReadyOptions(options)
+    return this.#host.ready(this.#subscription !== undefined, options)
+  }
+
+  /** Returns {@link messages} with its default options. */
+  [Symbol.asyncIterator](): AsyncIterableIterator<TopicMessage<T>> {
+    return this.messages()
+  }
+
+  /**
+   * Returns an async iterator of future messages, with its own buffer. It ends when the topic closes or the signal is
+   * aborted.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BUSY` if the node already subscribes to 100,000 other topics.
+   * @example
+   * for await (const message of topic.messages({ limit: 100 })) console.log(message.id)
+   */
+  messages(options: BoundedStreamOptions = {}): AsyncIterableIterator<TopicMessage<T>> {
+    checkIteratorOptions(options)
+    this.#subscribe()
+    const subscriber = this.#createIterator({ ...this.#options, ...options })
+    if (this.isClosed) subscriber.end()
+    else if (!subscriber.isEnded) this.#subscribers.add(subscriber)
+    return subscriber as AsyncIterableIterator<TopicMessage<T>>
+  }
+
+  /**
+   * Unsubscribes. Iterators end after yielding their buffered messages, and `publish()` rejects from now on.
+   *
+   * @example
+   * topic.close()
+   */
+  close(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#options.signal?.removeEventListener('abort', this.#close)
+    for (const subscriber of [...this.#subscribers]) subscriber.end()
+    this.#queue?.close()
+    if (this.#subscription !== undefined) this.#host.unsubscribe(this.#subscription)
+  }
+
+  /** Calls {@link close} at the end of a `using` block. */
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
+  /** Removes listeners, like the method of `EventEmitter`. It does not unsubscribe: use {@link close}. */
+  override removeAllListeners(...event: [event?: keyof TopicEvents<T>]): this {
+    super.removeAllListeners(...event)
+    if (event.length === 0) this.#subscribeOnListener()
+    return this
+  }
+
+  #subscribeOnListener(): void {
+    ;(this as EventEmitter).on('newListener', (event) => {
+      if (event === 'message' || event === 'gap') this.#subscribe()
+    })
+  }
+
+  #subscribe(): void {
+    if (this.#subscription !== undefined || this.isClosed) return
+    const since = this.#host.clock.elapsed()
+    const started = new WeakSet<object>()
+    const queue = this.#host.createQueue(this.name, this.#options, {
+      deliver: (message) => this.#emitMessage(message),
+      skip: (gap) => this.#emitGap(gap),
+    })
+    const subscription: Subscription = {
+      name: this.name,
+      order: this.#options.order ?? 'sender',
+      includesOwn: this.#options.includeOwn !== false,
+      queue,
+      waiting: () => this.waiting,
+      // the node may be recovering older messages for another handle; once a stream has started, it has no holes
+      accepts: (stream, at) => started.has(stream) || (at >= since && Boolean(started.add(stream))),
+      deliver: (message) => this.#deliver(message),
+      emitGap: (gap) => this.#emitGapInOrder(gap),
+      close: this.#close,
+    }
+    this.#queue = queue
+    this.#host.subscribe(subscription)
+    this.#subscription = subscription
+  }
+
+  #createIterator({ limit, signal, overflow, blockTimeoutMs = BLOCK_TIMEOUT_MS }: TopicOptions<T>): TopicSubscriber {
+    const [host, { name }] = [this.#host, this]
+    const subscriberHost: SubscriberHost = {
+      now: () => host.clock.now(),
+      schedule: (delayMs, action) => host.clock.schedule(delayMs, action),
+      onMissed: ({ from, sequence }) => {
+        host.onMissed(name)
+        this.#emitGap({ topic: name, reason: 'slow', from, sequence, missed: 1 })
+      },
+      hold: (subscriber, publisher) => host.backpressure.hold(name, subscriber, publisher),
+      release: (subscriber) => host.backpressure.release(name, subscriber),
+    }
+    const options = { ...(limit === undefined ? {} : { limit }), ...(signal === undefined ? {} : { signal }) }
+    const onEnd = (ended: TopicSubscriber): void => void this.#subscribers.delete(ended)
+    if (overflow === 'block') return new BlockingSubscriber(options, blockTimeoutMs, subscriberHost, onEnd)
+    return new TopicSubscriber(options, subscriberHost, onEnd)
+  }
+
+  #deliver(raw: RawMessage): void {
+    if (this.#isClosed || (raw.hops === 0 && this.#options.includeOwn === false)) return
+    let message: Message<T>
+    try {
+      message = new Message(raw, this.#codec.decode(raw.payload))
+    } catch (error) {
+      const { topic, from, sequence } = raw
+      return this.#emitGapInOrder({ topic, reason: 'undecodable', from, sequence, missed: 1, error })
+    }
+    if (this.#queue === undefined || raw.hops === 0) this.#emitMessage(message)
+    else this.#queue.add(message)
+  }
+
+  #emitMessage(message: TopicMessage<T>): void {
+    if (this.#isClosed) return
+    for (const subscriber of this.#subscribers) subscriber.push(message)
+    if (this.listenerCount('message') > 0) safely(() => this.emit('message', message))
+  }
+
+  #emitGapInOrder(gap: TopicGap): void {
+    if (this.#queue === undefined) this.#emitGap(gap)
+    else this.#queue.after(gap.from, () => this.#emitGap(gap))
+  }
+
+  #emitGap(gap: TopicGap): void {
+    if (!this.#isClosed) safely(() => this.emit('gap', gap))
+  }
+}

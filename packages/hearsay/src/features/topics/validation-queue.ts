@@ -1,0 +1,187 @@
+import { Fifo } from '../../base/fifo.ts'
+import type { Reputation } from '../reputation/index.ts'
+import { type Context, warnOfCallback } from '../../plugin-api/context.ts'
+import { Turn } from '../../plugin-api/turn.ts'
+import { type Judgment, judge } from '../../plugin-api/verdict.ts'
+import type { Confirmer } from './confirmer.ts'
+import type { TopicGap, TopicMessage, TopicOptions, ValidationStats } from './topic-api.ts'
+
+/** How many messages of a lane may be in each stage at once. */
+const MAX_VALIDATING = 64
+const MAX_CONFIRMING = 1024
+/** How many messages are validated or delivered before the event loop gets a turn. */
+const STEPS_PER_TURN = 256
+
+/** The services that the validation of a topic needs from its node. */
+export interface ValidationHost {
+  readonly context: Context
+  readonly stats: { -readonly [K in keyof ValidationStats]: number }
+  readonly confirmer: Confirmer | undefined
+  readonly reputation: Reputation
+  /** Charges a publisher for time that the dispatcher has not measured. */
+  countTime(this: void, publisher: string, ms: number): void
+}
+
+/** The handle that receives a queue's messages and gaps. */
+export interface QueueOutput<T> {
+  deliver(this: void, message: TopicMessage<T>): void
+  skip(this: void, gap: TopicGap): void
+}
+
+/** A place in the delivery order. It has no action until its message has been decided. */
+interface Slot {
+  action?: () => void
+}
+
+/** Tasks that start in order. Each decrements `running` when it has finished. */
+class Stage {
+  readonly waiting = new Fifo<() => void>()
+  running = 0
+
+  startNext(maxRunning: number): boolean {
+    if (this.waiting.length === 0 || this.running >= maxRunning) return false
+    this.running++
+    this.waiting.shift()?.()
+    return true
+  }
+}
+
+/** The messages that must stay in order: one publisher's, or all of them with causal order. */
+interface Lane {
+  readonly key: string
+  readonly slots: Fifo<Slot>
+  /** Validation never waits for confirmations, or members that confirm for each other would deadlock. */
+  readonly validating: Stage
+  readonly confirming: Stage
+}
+
+/** Holds a handle's messages until they are validated and confirmed, and releases them in order. */
+export class ValidationQueue<T> {
+  readonly #host: ValidationHost
+  readonly #options: TopicOptions<T>
+  readonly #output: QueueOutput<T>
+  readonly #turn: Turn
+  readonly #lanes = new Map<string, Lane>()
+  /** The lanes that may be able to advance. They take turns. */
+  readonly #ready = new Set<Lane>()
+  #isRunning = false
+  /** Whether {@link add} is running. Its caller measures that time. */
+  #isAdding = false
+  #isClosed = false
+
+  constructor(host: ValidationHost, options: TopicOptions<T>, output: QueueOutput<T>) {
+    this.#host = host
+    this.#options = options
+    this.#output = output
+    this.#turn = new Turn(host.context.host, STEPS_PER_TURN)
+  }
+
+  /** Delivers or skips a message once it has been decided, and those before it have been released. */
+  add(message: TopicMessage<T>): void {
+    const { deliver, skip } = this.#output
+    const { topic, from, sequence } = message
+    const { context, stats, confirmer, reputation } = this.#host
+    const { validate = () => 'accept', validationTimeoutMs = 5000, confirm } = this.#options
+    const key = this.#keyOf(from)
+    const lane = this.#lanes.get(key) ?? { key, slots: new Fifo(), validating: new Stage(), confirming: new Stage() }
+    const { validating, confirming } = lane
+    const slot: Slot = {}
+    const decide = (outcome: keyof ValidationStats, error?: unknown): void => {
+      if (this.#isClosed) return
+      stats[outcome]++
+      slot.action = this.#timed(from, () => {
+        const reason = outcome === 'accepted' ? 'quarantined' : outcome === 'noQuorum' ? 'no-quorum' : outcome
+        if (outcome === 'accepted' && !reputation.isQuarantined(from)) deliver(message)
+        else skip({ topic, reason, from, sequence, missed: 1, ...(error !== undefined && { error }) })
+      })
+      this.#advance(lane)
+    }
+    const onPolled = (error?: Error): void => {
+      confirming.running--
+      decide(error === undefined ? 'accepted' : 'noQuorum', error)
+    }
+    const onJudged = (result: Judgment): void => {
+      if (this.#isClosed) return
+      validating.running--
+      const poll = confirmer?.record(message, result === 'accept')
+      if (typeof result === 'object') {
+        warnOfCallback(context, `validate ("${topic}")`, result.error)
+        return decide('unvalidated', result.error)
+      }
+      if (this.#options.validate !== undefined) reputation.report(from, `topic:${topic}`, result)
+      if (result !== 'accept') return decide(result === 'reject' ? 'rejected' : 'ignored')
+      if (confirm === undefined) return decide('accepted')
+      confirming.waiting.push(() => poll?.(onPolled))
+      this.#advance(lane)
+    }
+    this.#lanes.set(key, lane)
+    lane.slots.push(slot)
+    validating.waiting.push(
+      this.#timed(from, () => judge(context.host, validationTimeoutMs, () => validate(message), onJudged)),
+    )
+    const wasAdding = this.#isAdding // a listener may publish
+    this.#isAdding = true
+    this.#advance(lane)
+    this.#isAdding = wasAdding
+  }
+
+  /** Calls `action` once the messages that a publisher has in the queue are released. */
+  after(publisher: string | undefined, action: () => void): void {
+    const lane = this.#lanes.get(this.#keyOf(publisher ?? ''))
+    if (lane === undefined) action()
+    else lane.slots.push({ action })
+  }
+
+  /** Discards the undecided messages, and runs the other actions, which reopen the publishers' windows. */
+  close(): void {
+    const lanes = [...this.#lanes.values()]
+    this.#isClosed = true
+    this.#lanes.clear()
+    this.#host.confirmer?.close()
+    if (this.#host.context.node.isClosed) return
+    for (const { slots } of lanes) while (slots.length > 0) slots.shift()?.action?.()
+  }
+
+  #keyOf(publisher: string): string {
+    return this.#options.order === 'causal' ? '' : publisher
+  }
+
+  #timed(publisher: string, task: () => void): () => void {
+    return () => {
+      if (this.#isAdding) return task()
+      const { context, countTime } = this.#host
+      const startedAt = context.host.elapsed()
+      task()
+      countTime(publisher, context.host.elapsed() - startedAt)
+    }
+  }
+
+  /** A vote does not run listeners in its own handler, whose time is charged to the voter. */
+  #advance(lane: Lane): void {
+    this.#ready.add(lane)
+    if (this.#isRunning) return
+    this.#isRunning = true
+    if (this.#isAdding) this.#run()
+    else void Promise.resolve().then(() => this.#run())
+  }
+
+  #run(): void {
+    for (const lane of this.#ready) {
+      if (this.#isClosed) return
+      if (this.#turn.next !== undefined) return void this.#turn.next.then(() => this.#run())
+      this.#ready.delete(lane)
+      if (this.#step(lane)) this.#ready.add(lane)
+    }
+    this.#isRunning = false
+  }
+
+  /** Releases one slot or starts one stage. Returns whether the lane may have more to do. */
+  #step(lane: Lane): boolean {
+    const { slots, validating, confirming } = lane
+    if (slots.first?.action !== undefined) slots.shift()?.action?.()
+    else if (!confirming.startNext(MAX_CONFIRMING) && !validating.startNext(MAX_VALIDATING)) return false
+    this.#turn.count()
+    if (slots.length === 0) this.#lanes.delete(lane.key)
+    return slots.length > 0
+  }
+}

@@ -1,0 +1,113 @@
+import { randomFloat } from '../../base/rng.ts'
+import {
+  euclideanDistance,
+  type Coordinate,
+  distance,
+  ERROR_MAX,
+  HEIGHT_MIN,
+  isValidCoordinate,
+  origin,
+  rawDistance,
+} from './coordinate.ts'
+
+/** How strongly a measurement moves the node and changes its error (Dabek et al., section 3.5). */
+const GAIN = 0.25
+/** The number of measurements averaged for the adjustment (Lee et al., section VI). The value is Serf's. */
+const WINDOW = 20
+/** Higher values weaken the pull toward the origin (Ledlie, Gardner and Seltzer, section 7.2). The value is Serf's. */
+const GRAVITY_RHO = 150
+/**
+ * How far one peer can pull this node, in seconds. Gravity would take hours to undo the unlimited pull of a single
+ * false coordinate.
+ */
+const MAX_STEP_S = 0.25
+/** Lengths below this, in seconds, count as zero. */
+const ZERO = 1e-6
+
+/** A mutable coordinate. */
+type Draft = { -readonly [K in keyof Coordinate]: K extends 'vec' ? number[] : number }
+
+/**
+ * Maintains one node's network coordinate. Each measured round trip moves the node toward or away from the peer, like a
+ * spring. Source: Dabek, Cox, Kaashoek and Morris, "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004,
+ * with Serf's additions (see README.md).
+ */
+export class Vivaldi {
+  readonly #random: () => number
+  readonly #origin: Coordinate
+  /** Recent differences between measured and estimated round-trip times, in seconds. */
+  readonly #residuals = new Float64Array(WINDOW)
+  #coordinate: Coordinate
+  #updates = 0
+  #resets = 0
+
+  /**
+   * @param random - Returns a random uint32.
+   * @param coordinate - The initial coordinate.
+   */
+  constructor(random: () => number, coordinate: Coordinate = origin()) {
+    this.#random = random
+    this.#coordinate = coordinate
+    this.#origin = origin(coordinate.vec.length)
+  }
+
+  /** The current coordinate. The returned object is never mutated. */
+  get coordinate(): Coordinate {
+    return this.#coordinate
+  }
+
+  /** The number of measurements applied. */
+  get updates(): number {
+    return this.#updates
+  }
+
+  /** The number of resets caused by an update that produced an invalid coordinate. */
+  get resets(): number {
+    return this.#resets
+  }
+
+  /** Applies a round-trip time, in seconds, measured to a peer at `other`. */
+  update(other: Coordinate, rtt: number): void {
+    const own: Draft = { ...this.#coordinate, vec: [...this.#coordinate.vec] }
+    this.#approach(own, other, Math.max(rtt, ZERO))
+    this.#adjust(own, other, rtt)
+    const gravity = distance(this.#origin, own) / GRAVITY_RHO
+    this.#push(own, -gravity * gravity, this.#origin) // gravity keeps the whole system from drifting
+    const isUsable = isValidCoordinate(own, own.vec.length)
+    this.#coordinate = isUsable ? own : this.#origin
+    if (!isUsable) this.#resets++
+  }
+
+  #approach(own: Draft, other: Coordinate, rtt: number): void {
+    const estimate = distance(own, other)
+    const weight = own.error / Math.max(own.error + other.error, ZERO)
+    const relativeError = Math.abs(estimate - rtt) / rtt
+    own.error = Math.min(GAIN * weight * relativeError + own.error * (1 - GAIN * weight), ERROR_MAX)
+    this.#push(own, Math.max(GAIN * weight * (rtt - estimate), -MAX_STEP_S), other)
+  }
+
+  #adjust(own: Draft, other: Coordinate, rtt: number): void {
+    this.#residuals[this.#updates++ % WINDOW] = rtt - rawDistance(own, other)
+    let sum = 0
+    for (const residual of this.#residuals) sum += residual
+    own.adjustment = sum / (2 * WINDOW) // the peer contributes the other half
+  }
+
+  /** Moves the node away from `from`, or toward it if the force is negative. */
+  #push(own: Draft, force: number, from: Coordinate): void {
+    const length = euclideanDistance(own.vec, from.vec)
+    if (length <= ZERO) return this.#pushRandomly(own, force)
+    for (let i = 0; i < own.vec.length; i++) {
+      const position = own.vec[i] as number
+      own.vec[i] = position + ((position - (from.vec[i] as number)) / length) * force
+    }
+    own.height = Math.max(((own.height + from.height) * force) / length + own.height, HEIGHT_MIN)
+  }
+
+  /** Moves in a random direction when two nodes coincide, as all do initially. */
+  #pushRandomly(own: Draft, force: number): void {
+    const direction = own.vec.map(() => randomFloat(this.#random) - 0.5)
+    const length = Math.max(euclideanDistance(direction, this.#origin.vec), ZERO)
+    for (const [i, component] of direction.entries()) own.vec[i] = (own.vec[i] as number) + (component / length) * force
+  }
+}

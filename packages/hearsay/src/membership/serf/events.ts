@@ -1,0 +1,82 @@
+import type { LayerEvent } from '../../core/event.ts'
+import type { PeerId } from '../../core/env.ts'
+import type { AddressEvent } from '../../core/ports.ts'
+import type { Query } from './messages.ts'
+
+/** A member's status in Serf's member table. */
+export type SerfStatus = 'alive' | 'leaving' | 'left' | 'failed'
+
+/** An immutable snapshot of an entry in Serf's member table. */
+export interface SerfMember {
+  readonly node: string
+  readonly peer: PeerId
+  readonly meta: Uint8Array
+  readonly versions: readonly number[]
+  readonly incarnation: number
+  readonly status: SerfStatus
+  /** The Lamport time of the last applied intent. */
+  readonly statusLtime: number
+}
+
+/** Emitted when the member table changes. */
+export interface SerfMemberEvent extends LayerEvent {
+  readonly type: 'join' | 'leave' | 'fail' | 'update' | 'reap' | 'leaving'
+  readonly member: SerfMember
+  /** For the `join` of a member that was already in the table: its address until then. */
+  readonly previousPeer?: PeerId
+}
+
+/** Emitted the first time this node receives a user event. */
+export interface SerfUserEvent extends LayerEvent {
+  readonly type: 'user-event'
+  readonly ltime: number
+  readonly name: string
+  readonly payload: Uint8Array
+  readonly coalesce: boolean
+}
+
+/** Emitted when a first join skips the cluster's past user events. */
+export interface EventsSkippedEvent extends LayerEvent {
+  readonly type: 'events-skipped'
+  /** The Lamport time of the last skipped event. */
+  readonly ltime: number
+}
+
+/** Emitted for a query that matches this node, including its own queries. */
+export interface QueryEvent extends LayerEvent {
+  readonly type: 'query'
+  readonly query: Query
+  /** The response deadline on the node's clock, in milliseconds. */
+  readonly deadline: number
+}
+
+/** Emitted when a member acknowledges or responds to one of this node's queries. */
+export interface QueryAnswerEvent extends LayerEvent {
+  readonly type: 'query-answer'
+  readonly query: Query
+  readonly from: string
+  readonly isAck: boolean
+  readonly payload: Uint8Array
+}
+
+/** Emitted when one of this node's queries times out. */
+export interface QueryEndEvent extends LayerEvent {
+  readonly type: 'query-end'
+  readonly query: Query
+}
+
+/** Emitted when this node's graceful leave is complete and it can close. */
+export interface LeaveDoneEvent extends LayerEvent {
+  readonly type: 'leave-done'
+}
+
+/** The events that the Serf layer emits. */
+export type SerfEvent =
+  | AddressEvent
+  | SerfMemberEvent
+  | SerfUserEvent
+  | EventsSkippedEvent
+  | QueryEvent
+  | QueryAnswerEvent
+  | QueryEndEvent
+  | LeaveDoneEvent

@@ -1,0 +1,247 @@
+import { randomFloat, randomInt } from '../../base/rng.ts'
+import type { Env, PeerId, TimerId } from '../../core/env.ts'
+import type { Membership, MemberView } from '../../core/ports.ts'
+import type { SerfEvent } from './events.ts'
+import type { SerfOptions } from './options.ts'
+import type { SerfMemberTable } from './serf-member-table.ts'
+
+/** Returns the id of the process that a member's metadata describes, or `undefined` if it has none. */
+export type InstanceOf = (meta: Uint8Array) => number | undefined
+
+/** The number of members that send pings in each interval, on average, whatever the size of the cluster. */
+const PINGERS = 3
+/** A node with this health score is probably the one that is cut off, so it pings in every interval. */
+const CUT_OFF_HEALTH = 2
+/** After a failed member has returned, every node pings in this many quick rounds, in case gossip missed another one. */
+const QUICK_ROUNDS = 3
+/** The interval between quick rounds, as a fraction of the normal one. */
+const QUICK_FRACTION = 0.3
+/**
+ * Each round pings one member from each of these ranges, counted from the most recent loss. Members that are gone for good
+ * therefore do not delay the healing of a later partition.
+ */
+const RECENCY_RANGES = [
+  [0, 1],
+  [1, 8],
+  [8, Number.POSITIVE_INFINITY],
+] as const
+/** The limit on members that are retried after they have been reaped. */
+const MAX_REAPED = 32
+/** A majority retries one of its reaped members in this many reconnect intervals, for this many reconnect timeouts. */
+const DORMANT = { intervals: 6, timeouts: 30 } as const
+
+/** A suspected, failed or reaped member. */
+interface LostMember extends Pick<MemberView, 'node' | 'peer' | 'meta'> {
+  state: 'suspect' | 'failed' | 'reaped'
+  /** Since when a reaped member is no longer pinged. */
+  dormantAt?: number
+  /** Whether a node of another cluster has answered at the member's address. */
+  isAddressReused: boolean
+}
+
+/** The timer kinds that the Serf layer reserves for its {@link Reconnector}. */
+interface Timers {
+  readonly reconnect: number
+  readonly reconnectPing: number
+}
+
+/**
+ * Heals partitions. It pings lost members, and merges member lists with any that answers, provided that its list shows it
+ * to belong to this cluster (see docs/decisions/0014).
+ */
+export class Reconnector {
+  readonly #env: Env
+  readonly #membership: Membership
+  readonly #members: SerfMemberTable
+  readonly #options: SerfOptions
+  readonly #timers: Timers
+  readonly #instanceOf: InstanceOf
+  /** By name, in the order of their loss. */
+  readonly #lost = new Map<string, LostMember>()
+  readonly #random = (): number => this.#env.random()
+  #pingTimer: TimerId = 0
+  #quickRounds = 0
+  #nextPullAt = 0
+  #isStopped = false
+
+  constructor(
+    env: Env,
+    membership: Membership,
+    members: SerfMemberTable,
+    options: SerfOptions,
+    timers: Timers,
+    instanceOf: InstanceOf,
+  ) {
+    this.#env = env
+    this.#membership = membership
+    this.#members = members
+    this.#options = options
+    this.#timers = timers
+    this.#instanceOf = instanceOf
+  }
+
+  /** Starts at a random phase, so that nodes that start together do not reconnect in lockstep. */
+  start(): void {
+    this.#env.setTimer(randomFloat(this.#random) * this.#options.reconnectIntervalMs, this.#timers.reconnect, 0)
+    // a member that was paused for long does not know that it has been removed
+    this.#membership.onUnknownProber((peer) => this.#pullIfDue(peer))
+  }
+
+  /** Ends all attempts, because this node is leaving. */
+  stop(): void {
+    this.#isStopped = true
+  }
+
+  /** Starts retrying a member. */
+  add({ node, peer, meta }: MemberView, state: 'suspect' | 'failed'): void {
+    this.delete(node)
+    this.#lost.set(node, { node, peer, meta, state, isAddressReused: false })
+    if (this.#pingTimer === 0) this.#schedulePings(state === 'suspect' ? 1 : randomFloat(this.#random))
+  }
+
+  /** Handles a member that has joined or returned. */
+  onJoined(node: string): void {
+    const hasReturned = this.#lost.has(node)
+    this.delete(node)
+    if (!hasReturned || this.#lost.size === 0 || this.#quickRounds > 0) return
+    this.#quickRounds = QUICK_ROUNDS
+    this.#schedulePings(QUICK_FRACTION)
+  }
+
+  /** Stops retrying a member that is alive again, has left or has been removed. */
+  delete(node: string): void {
+    const lost = this.#lost.get(node)
+    this.#lost.delete(node)
+    if (lost?.state === 'reaped') this.#emit({ type: 'address-released', peer: lost.peer })
+  }
+
+  /** Keeps retrying a failed member that is about to be reaped. */
+  retain(node: string): void {
+    const lost = this.#lost.get(node)
+    if (lost === undefined) return
+    lost.state = 'reaped'
+    this.#emit({ type: 'address-retained', peer: lost.peer })
+  }
+
+  /**
+   * Forgets the oldest reaped members, and stops pinging the others if this node is in the majority, so that a cluster that
+   * has merely lost a few members for good becomes quiet again. It still retries them rarely, because both sides of a
+   * partition can grow into a majority.
+   */
+  prune(): void {
+    const now = this.#env.now()
+    const oldest = now - DORMANT.timeouts * this.#options.reconnectTimeoutMs
+    for (const { node, isAddressReused, dormantAt = now } of this.#withState('reaped'))
+      if (isAddressReused || dormantAt < oldest) this.delete(node)
+    const isMajority = this.#active().length < Math.min(this.#membership.liveCount, MAX_REAPED)
+    for (const { node } of this.#withState('reaped').slice(0, -MAX_REAPED)) this.delete(node)
+    if (isMajority) for (const lost of this.#withState('reaped')) lost.dormantAt ??= now
+  }
+
+  /**
+   * Retries a random failed member over TCP, as Serf does, which also works where UDP is blocked. With probability
+   * failed/alive per node, the cluster makes about one attempt per failed member per interval, regardless of its size.
+   */
+  onReconnectTimer(): void {
+    this.#env.setTimer(this.#options.reconnectIntervalMs, this.#timers.reconnect, 0)
+    const failed = this.#active().filter(({ state }) => state !== 'suspect')
+    const dormant = this.#withState('reaped').filter(({ dormantAt }) => dormantAt !== undefined)
+    this.#retryOne(failed, failed.length)
+    this.#retryOne(dormant, 1 / DORMANT.intervals)
+  }
+
+  /** @param attempts - How many attempts the whole cluster makes, on average. */
+  #retryOne(candidates: readonly LostMember[], attempts: number): void {
+    if (candidates.length === 0 || this.#isStopped) return
+    const chosen = candidates[randomInt(this.#random, candidates.length)] as LostMember
+    if (randomFloat(this.#random) * this.#membership.liveCount < attempts) this.#pull(chosen.peer)
+  }
+
+  /** Runs one round of pings. */
+  onPingTimer(): void {
+    const { health, liveCount } = this.#membership
+    const isUrgent = this.#quickRounds > 0 || health >= CUT_OFF_HEALTH
+    this.#pingTimer = 0
+    const active = this.#active()
+    this.#quickRounds = active.length === 0 ? 0 : Math.max(0, this.#quickRounds - 1)
+    if (active.length === 0 || this.#isStopped) return
+    this.#schedulePings(this.#quickRounds > 0 ? QUICK_FRACTION : 1)
+    if (!isUrgent && randomFloat(this.#random) * liveCount >= PINGERS) return
+    const candidates = active.filter(({ isAddressReused }) => !isAddressReused).reverse()
+    for (const [start, end] of RECENCY_RANGES) {
+      const count = Math.min(end, candidates.length) - start
+      if (count <= 0) return
+      const lost = candidates[start + randomInt(this.#random, count)] as LostMember
+      this.#membership.ping(lost.peer, () => this.#onAck(lost))
+    }
+  }
+
+  #schedulePings(intervals: number): void {
+    this.#env.clearTimer(this.#pingTimer)
+    this.#pingTimer = this.#env.setTimer(
+      intervals * this.#options.reconnectPingIntervalMs,
+      this.#timers.reconnectPing,
+      0,
+    )
+  }
+
+  #onAck(lost: LostMember): void {
+    if (this.#lost.get(lost.node) !== lost) return
+    this.#membership.reportActive(lost.peer)
+    if (lost.state !== 'suspect') this.#pullIfDue(lost.peer)
+  }
+
+  /** Pulls unless this node has just done so: one exchange covers a whole side of a partition. */
+  #pullIfDue(peer: PeerId): void {
+    if (this.#env.now() < this.#nextPullAt || this.#isStopped) return
+    this.#nextPullAt = this.#env.now() + this.#options.reconnectPingIntervalMs * QUICK_FRACTION
+    this.#pull(peer)
+  }
+
+  #pull(peer: PeerId): void {
+    this.#membership.pull(peer, (theirs) => {
+      const isSameCluster = this.#isSameCluster(theirs)
+      for (const lost of this.#lost.values()) {
+        if (lost.peer !== peer || lost.state === 'suspect') continue
+        const isThere = theirs.some((member) => member.node === lost.node && member.peer === peer && isLive(member))
+        lost.isAddressReused = !isSameCluster || !isThere
+      }
+      return isSameCluster && !this.#isStopped
+    })
+  }
+
+  /**
+   * Returns whether a member list includes a process that this node knows. Restarted members count too, by name and
+   * address, if the list has two of them, or if one that has not been reaped is its only live member. Dormant
+   * members do not, because their machines have had time to become another cluster.
+   */
+  #isSameCluster(theirs: readonly MemberView[]): boolean {
+    let restarted = 0
+    let hasUnreaped = false
+    for (const member of theirs) {
+      const entry = this.#members.get(member.node)
+      const known = entry ?? this.#lost.get(member.node)
+      if (known?.peer !== member.peer || entry?.status === 'left' || !isLive(member)) continue
+      if (this.#instanceOf(known.meta) === this.#instanceOf(member.meta)) return true
+      if (this.#lost.get(member.node)?.dormantAt === undefined) restarted++
+      hasUnreaped ||= entry !== undefined
+    }
+    return restarted >= 2 || (hasUnreaped && theirs.filter(isLive).length === 1)
+  }
+
+  #active(): LostMember[] {
+    return [...this.#lost.values()].filter(({ dormantAt }) => dormantAt === undefined)
+  }
+
+  #withState(state: LostMember['state']): LostMember[] {
+    return [...this.#lost.values()].filter((lost) => lost.state === state)
+  }
+
+  #emit(event: SerfEvent): void {
+    this.#env.emit(event)
+  }
+}
+
+function isLive({ state }: MemberView): boolean {
+  return state === 'alive' || state === 'suspect'
+}

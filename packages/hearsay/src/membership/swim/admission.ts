@@ -1,0 +1,213 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
+import type { PeerId } from '../../core/env.ts'
+import { type AdmissionRules, emit, type SwimContext } from './context.ts'
+import { suspicionTimeoutMs } from './formulas.ts'
+import { NO_ROW, type Row } from './members.ts'
+import { type Alive, type Ping, type StreamPing, SWIM_TAGS } from './messages.ts'
+
+/** The number of members that are added without proof between two passed audits. */
+const MAX_NEWCOMERS = 2048
+/** An audit follows `newcomers` new members, and pings `sample` unproven ones. It takes `minSilent` to fail it. */
+const AUDIT = { newcomers: 64, sample: 12, periods: 2, minSilent: 4, pausePeriods: 10 } as const
+/** An audit fails if more unproven members than this are gone, and they outnumber the live members. */
+const MAX_GONE = 128
+/** The challenges per period: for listed members, for the announcements of each proven sender, and for all others. */
+const CHALLENGES_PER_PERIOD = 256
+/** The limit on challenges whose acks are still recognized, and on the senders with a budget of their own. */
+const MAX_PENDING = 4096
+/** A listed member gets this many challenges, spread over the maximum suspicion timeout. The second one uses TCP. */
+const ATTEMPTS = 5
+/** A restriction ends after this many periods without unproven members or a flood of announcements. */
+const QUIET_PERIODS = 30
+/** Unproven members get one in this many probes during a restriction. */
+const PROBE_SHARE = 3
+
+type Attempts = { attempts: number; dueAt: number; isProbed: boolean }
+
+/** The operations that {@link Admission} needs from the SWIM layer. */
+export interface AdmissionOwner {
+  nextSequence(): number
+  /** Applies an announcement whose member has answered. */
+  add(alive: Alive): void
+  /** Declares a member dead, without gossiping it. */
+  evict(row: Row): void
+  stopGossip(node: string): void
+}
+
+/**
+ * Keeps invented members from diluting the protocol. A member is proven once it has answered a ping at its address, and an
+ * address proves one live member. Unproven members count like any other until most of a sample fails to answer. The node
+ * is then restricted: it ignores and challenges unproven members, and adds only those that answer (see README.md).
+ */
+export class Admission implements AdmissionRules {
+  excluded = 0
+  readonly #context: SwimContext
+  readonly #owner: AdmissionOwner
+  /** The name that each address has proven, by peer id. */
+  readonly #proven: (string | undefined)[] = []
+  #pending: BoundedMap<number, Alive | Pick<Alive, 'node' | 'peer'>> | undefined
+  /** The live unproven members, oldest first. Undefined unless the node is restricted. */
+  #unproven: Map<string, Attempts> | undefined
+  #audit: { readonly nodes: readonly string[]; readonly endsAt: number; readonly newcomers: number } | undefined
+  /** The challenges that each sender has caused in this period. */
+  #spent: Map<PeerId | undefined, number> | undefined
+  /** Time is counted in protocol periods. */
+  #period = 0
+  #nextAuditAt = 0
+  #restrictedUntil = 0
+  #newcomers = 0
+  #probes = 0
+  #isAuditWanted = false
+  /** The announcements of this period whose members have not answered. */
+  #unanswered = 0
+
+  constructor(context: SwimContext, owner: AdmissionOwner) {
+    this.#context = context
+    this.#owner = owner
+  }
+
+  isProven(row: Row): boolean {
+    const { table, selfRow } = this.#context
+    return row === selfRow || this.#proven[table.peer(row)] === table.node(row)
+  }
+
+  isExcluded(row: Row): boolean {
+    return this.#unproven !== undefined && !this.isProven(row)
+  }
+
+  prove(node: string, peer: PeerId): boolean {
+    const { table } = this.#context
+    const holder = table.find(this.#proven[peer] ?? node)
+    if (holder !== NO_ROW && table.node(holder) !== node && table.isLive(holder) && table.peer(holder) === peer)
+      return false
+    while (this.#proven.length < peer) this.#proven.push(undefined) // a gap would turn the array into a hash table
+    this.#proven[peer] = node
+    return true
+  }
+
+  admits(from: PeerId, alive: Alive): boolean {
+    if (this.#proven[alive.peer] === alive.node) {
+      if (this.#context.table.find(alive.node) !== NO_ROW) return true
+      this.#proven[alive.peer] = undefined // the proof has expired with the member's row
+    }
+    if (this.#unproven === undefined && this.#newcomers++ < MAX_NEWCOMERS) return true
+    this.#spent ??= new Map()
+    const isMember = this.#proven[from] !== undefined
+    const isOwn = !isMember && from === alive.peer && this.#spent.size < MAX_PENDING
+    const sender = isMember || isOwn ? from : undefined
+    const spent = this.#spent.get(sender) ?? 0
+    this.#spent.set(sender, spent + 1)
+    this.#unanswered++
+    if (spent >= (isOwn ? 1 : CHALLENGES_PER_PERIOD))
+      emit(this.#context, { type: 'input-rejected', code: 'ERR_UNPROVEN_MEMBERS' })
+    else this.#challenge(alive, false)
+    if (spent === 0 && from === alive.peer) this.#challenge(alive, true) // its datagrams may be blocked
+    return false
+  }
+
+  /** Handles an ack of any kind. */
+  onAck(sequence: number): void {
+    const member = this.#pending?.get(sequence)
+    this.#pending?.delete(sequence)
+    if (member === undefined || !this.prove(member.node, member.peer) || !('tag' in member)) return
+    this.#unanswered--
+    this.#owner.add(member)
+  }
+
+  onProbeEnd(row: Row): void {
+    this.#isAuditWanted ||= row !== NO_ROW && !this.isProven(row)
+  }
+
+  nextTarget(): Row | undefined {
+    if (this.#unproven === undefined || this.#probes++ % PROBE_SHARE !== 0) return undefined
+    for (const [node, state] of this.#unproven) {
+      const row = this.#context.table.find(node)
+      if (state.isProbed || row === NO_ROW || !this.#context.table.isAlive(row) || this.isProven(row)) continue
+      state.isProbed = true
+      return row
+    }
+    return undefined
+  }
+
+  /** Reports no member to others until it has answered again. */
+  forgetProofs(): void {
+    this.#proven.length = 0
+    this.#advanceRestriction(this.#restrict())
+  }
+
+  /** Runs one protocol period. */
+  onPeriod(): void {
+    this.#period++
+    const isDue = (this.#isAuditWanted && this.#period >= this.#nextAuditAt) || this.#newcomers >= AUDIT.newcomers
+    if (this.#unproven === undefined && isDue) this.#advanceAudit()
+    if (this.#unproven !== undefined) this.#advanceRestriction(this.#unproven)
+    this.#spent = undefined
+    this.#unanswered = 0
+  }
+
+  #advanceAudit(): void {
+    const { table, random } = this.#context
+    const isDoubtful = (row: Row): boolean => row !== NO_ROW && table.isLive(row) && !this.isProven(row)
+    this.#audit ??= {
+      nodes: table.sample(AUDIT.sample, random, isDoubtful).map((row) => table.node(row)),
+      endsAt: this.#period + AUDIT.periods,
+      newcomers: this.#newcomers,
+    }
+    const silent = this.#audit.nodes.map((node) => table.find(node)).filter(isDoubtful)
+    const isFailing = silent.length >= AUDIT.minSilent && 2 * silent.length > this.#audit.nodes.length
+    if (isFailing && this.#period < this.#audit.endsAt) {
+      for (const row of silent) this.#challenge(table.view(row), false)
+      return
+    }
+    const gone = [...table.rows()].filter((row) => !table.isLive(row) && !this.isProven(row)).length
+    this.#newcomers -= this.#audit.newcomers
+    this.#audit = undefined
+    this.#isAuditWanted = false
+    this.#nextAuditAt = this.#period + AUDIT.pausePeriods
+    if (!isFailing && gone <= Math.max(MAX_GONE, table.live)) return
+    this.#restrict()
+    emit(this.#context, { type: 'admission-restricted' })
+  }
+
+  #restrict(): Map<string, Attempts> {
+    const { table } = this.#context
+    this.#restrictedUntil = this.#period + QUIET_PERIODS
+    for (const row of table.rows()) if (!this.isProven(row)) this.#owner.stopGossip(table.node(row))
+    return (this.#unproven = new Map())
+  }
+
+  /** Challenges the unproven members that are due, and removes those that have used up their attempts or are gone. */
+  #advanceRestriction(before: Map<string, Attempts>): void {
+    const { table, options } = this.#context
+    const rows = [...table.rows()].filter((row) => table.isLive(row) && !this.isProven(row))
+    const timeout = suspicionTimeoutMs(options.suspicionMult, table.live - rows.length, options.suspicionMaxTimeoutMult)
+    const unproven: typeof before = new Map()
+    let budget = CHALLENGES_PER_PERIOD
+    for (const row of rows.sort((a, b) => table.changedAt(a) - table.changedAt(b))) {
+      const state = before.get(table.node(row)) ?? { attempts: 0, dueAt: 0, isProbed: false }
+      const isDue = state.dueAt <= this.#period
+      if (isDue && state.attempts === ATTEMPTS) this.#owner.evict(row)
+      else unproven.set(table.node(row), state)
+      if (!isDue || state.attempts === ATTEMPTS || budget-- <= 0) continue
+      this.#challenge(table.view(row), ++state.attempts === 2 && options.streamPing)
+      state.dueAt = this.#period + (state.attempts === ATTEMPTS ? AUDIT.periods : timeout / (ATTEMPTS - 1))
+    }
+    table.removeWhere((row) => !this.isProven(row))
+    if (rows.length > 0 || this.#unanswered >= AUDIT.newcomers) this.#restrictedUntil = this.#period + QUIET_PERIODS
+    this.excluded = unproven.size
+    this.#unproven = this.#period < this.#restrictedUntil ? unproven : undefined
+    if (this.#unproven === undefined) this.#pending = undefined
+  }
+
+  /** Pings a member by name. Only its address learns the sequence number. */
+  #challenge(member: Alive | Pick<Alive, 'node' | 'peer'>, isStream: boolean): void {
+    const { env, transports, node: sourceNode } = this.#context
+    const fields = { sequence: this.#owner.nextSequence(), node: member.node, source: env.self, sourceNode }
+    const ping: Ping | StreamPing = isStream
+      ? { ...fields, tag: SWIM_TAGS.streamPing, expectsReply: true }
+      : { ...fields, tag: SWIM_TAGS.ping }
+    this.#pending ??= new BoundedMap(MAX_PENDING)
+    this.#pending.set(fields.sequence, member)
+    env.send(member.peer, ping, isStream ? 'stream' : transports.channelTo(member.peer))
+  }
+}

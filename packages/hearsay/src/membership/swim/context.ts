@@ -1,0 +1,151 @@
+import type { Env, PeerId } from '../../core/env.ts'
+import type { MembershipEvent } from '../../core/ports.ts'
+import { Awareness } from './awareness.ts'
+import type { DetectionEvent } from './detection-events.ts'
+import { type Members, NO_ROW, type Row } from './members.ts'
+import { type Alive, SWIM_TAGS, type Versions } from './messages.ts'
+import type { SwimOptions } from './options.ts'
+import type { TransportHealth } from './transport-health.ts'
+
+/** The rules for unproven members, as the components of the SWIM layer use them. See `admission.ts`. */
+export interface AdmissionRules {
+  /** The number of live members that are excluded. Updated once per period. */
+  readonly excluded: number
+  /** Returns whether a member must be ignored until it has answered. */
+  isExcluded(row: Row): boolean
+  /** Returns whether a member that is not live may be added now. If not, it is added when it answers a challenge. */
+  admits(from: PeerId, alive: Alive): boolean
+  /** Records that a member has answered at an address. Returns `false` if another live member has proven that address. */
+  prove(node: string, peer: PeerId): boolean
+  onProbeEnd(row: Row): void
+  /** Returns the oldest excluded member, which is the most likely to be real, if it is their turn for a probe. */
+  nextTarget(): Row | undefined
+}
+
+/**
+ * The state shared by the components of the SWIM layer. It is a class, as are its counters, because V8 allocates
+ * long-lived object literals away from the rest of the node, which costs cache misses in large simulations.
+ */
+export class SwimContext {
+  // Hot fields come first, for cache locality.
+  readonly env: Env
+  readonly options: SwimOptions
+  readonly table: Members
+  /** This node's name. */
+  readonly node: string
+  /** This node's own row. */
+  selfRow: Row = NO_ROW
+  /** Whether this node is leaving. */
+  leaving = false
+  /** Undefined if all members count, proven or not. */
+  admission: AdmissionRules | undefined
+  readonly awareness: Awareness
+  readonly counters: SwimCounters = new SwimCounters()
+  readonly transports: TransportHealth
+  /** An optional listener for the details of failure detection. */
+  onDetection: ((event: DetectionEvent) => void) | undefined
+  /** The node's random source, as a function for the sampling helpers. */
+  readonly random = (): number => this.env.random()
+  readonly versions: Versions
+  readonly wallClock: () => number
+  readonly metaSize: (meta: Uint8Array) => number
+  readonly formerIncarnation: ((alive: Alive) => number | undefined) | undefined
+  readonly areRecordsSigned?: boolean | undefined
+
+  constructor(
+    init: Pick<
+      SwimContext,
+      | 'env'
+      | 'options'
+      | 'table'
+      | 'node'
+      | 'transports'
+      | 'versions'
+      | 'wallClock'
+      | 'metaSize'
+      | 'formerIncarnation'
+      | 'areRecordsSigned'
+    >,
+  ) {
+    this.env = init.env
+    this.options = init.options
+    this.table = init.table
+    this.node = init.node
+    this.awareness = new Awareness(init.options.awarenessMaxMultiplier)
+    this.transports = init.transports
+    this.versions = init.versions
+    this.wallClock = init.wallClock
+    this.metaSize = init.metaSize
+    this.formerIncarnation = init.formerIncarnation
+    this.areRecordsSigned = init.areRecordsSigned
+  }
+
+  /** The cluster size that timeouts and retransmissions scale with. */
+  get size(): number {
+    return Math.max(1, this.table.size - (this.admission?.excluded ?? 0))
+  }
+
+  /** The number of live members that are not excluded. */
+  get live(): number {
+    return Math.max(1, this.table.live - (this.admission?.excluded ?? 0))
+  }
+
+  isExcluded(row: Row): boolean {
+    return this.admission?.isExcluded(row) === true
+  }
+
+  /** Returns up to `count` random members that match the predicate, other than this node and excluded members. */
+  sample(count: number, predicate: (row: Row) => boolean): Row[] {
+    return this.table.sample(
+      count,
+      this.random,
+      (row) => row !== this.selfRow && predicate(row) && !this.isExcluded(row),
+    )
+  }
+}
+
+/** Counters for metrics. */
+export class SwimCounters {
+  probes = 0
+  failedProbes = 0
+  /** Datagram pings without a direct ack. Each is counted when the next probe starts. */
+  missedPings = 0
+  suspicions = 0
+  refutations = 0
+  pushPulls = 0
+  /** Pings that reached this address but named another node. */
+  misdirectedPings = 0
+}
+
+/** Builds this node's alive message. */
+export function aliveSelf({ table, env, node, versions, selfRow }: SwimContext): Alive {
+  const [incarnation, meta] = [table.incarnation(selfRow), table.meta(selfRow)]
+  return { tag: SWIM_TAGS.alive, incarnation, node, peer: env.self, meta, versions }
+}
+
+/** Emits a membership event to the layers above. */
+export function emit(context: SwimContext, event: MembershipEvent): void {
+  context.env.emit(event)
+}
+
+/** Adjusts the health score and emits an event if it changes. */
+export function adjustHealth(context: SwimContext, delta: number): void {
+  if (!context.options.localHealth || !context.awareness.apply(delta)) return
+  emit(context, { type: 'health', score: context.awareness.score })
+}
+
+/** The timer kinds of the SWIM layer. */
+export const TIMER = {
+  probeTick: 0,
+  probeTimeout: 1,
+  probeEnd: 2,
+  relayTimeout: 3,
+  gossip: 4,
+  pushPull: 5,
+  suspicion: 6,
+  leave: 7,
+  relayNack: 8,
+  probeLate: 9,
+  finalCheck: 10,
+  reclaim: 11,
+} as const

@@ -1,0 +1,52 @@
+import type { PeerId } from '../../core/env.ts'
+
+/**
+ * Details of failure detection, enough to explain afterwards why a member was declared dead. These events are created
+ * only if a listener is set with {@link Swim.onDetection}.
+ */
+export type DetectionEvent = ProbeFailedEvent | SuspicionEvent | VerdictEvent | AccusedEvent | PeerTableEvent
+
+/** A probe by this node received no ack on any path. */
+export interface ProbeFailedEvent {
+  readonly type: 'probe-failed'
+  readonly node: string
+  /** The duration of the probe, in milliseconds. */
+  readonly afterMs: number
+  /** The number of members asked to probe indirectly. */
+  readonly helpers: number
+  /** The number of those that replied with a nack. */
+  readonly nacks: number
+  /** The outcome of the TCP ping. `refused` means connection refused. */
+  readonly stream: 'untried' | 'silent' | 'refused'
+}
+
+/** A member became suspected (`suspected`), or another suspect message for it arrived (`seconded`). */
+export interface SuspicionEvent {
+  readonly type: 'suspected' | 'seconded'
+  readonly node: string
+  readonly from: string
+  /** Whether the accuser's connection to the suspect was refused. */
+  readonly refused: boolean
+}
+
+/** A member was declared dead. `member-gone` follows. */
+export interface VerdictEvent {
+  readonly type: 'verdict'
+  readonly node: string
+  /** The member that declared it dead. */
+  readonly from: string
+}
+
+/** This node was suspected or declared dead. `self-refuted` follows. */
+export interface AccusedEvent {
+  readonly type: 'accused'
+  readonly from: string
+}
+
+/** A peer responded to a push/pull with its member table, as it was before the peer merged this node's. */
+export interface PeerTableEvent {
+  readonly type: 'peer-table'
+  readonly peer: PeerId
+  /** Whether the table contains this node, under its own address and in any state. */
+  readonly listsSelf: boolean
+}

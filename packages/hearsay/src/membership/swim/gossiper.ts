@@ -1,0 +1,204 @@
+import type { Channel, PeerId, TimerId } from '../../core/env.ts'
+import { type Message, packet } from '../../core/message.ts'
+import type { Lane } from '../../core/ports.ts'
+import { BroadcastQueue } from './broadcast-queue.ts'
+import { type SwimContext, TIMER } from './context.ts'
+import { retransmitLimit } from './formulas.ts'
+import { GossipTargets } from './gossip-targets.ts'
+import { NO_ROW, type Row } from './members.ts'
+import { CHECKSUM_VERSION } from './versions.ts'
+
+/** The bytes that each part adds to a compound message's length table. */
+export const PART_OVERHEAD = 2
+/** Old memberlist versions misread compound messages with 128 or more parts. */
+const MAX_PARTS = 127
+/**
+ * The queue limit of each application lane. Beyond it, the most transmitted messages are dropped, as in Serf, which
+ * checks only every 30 seconds.
+ */
+const MAX_QUEUED = 4096
+/**
+ * The queue limit of the membership lane, unless more members than this are live. Updates about members that are gone
+ * would otherwise pile up for as long as members come and go faster than gossip can spread it.
+ */
+const MAX_QUEUED_UPDATES = 1024
+/** Shared by all idle nodes, so that it stays in the CPU cache. */
+const NO_LANES: readonly BroadcastQueue[] = []
+/** As in memberlist, application messages are added only if more than this many bytes remain. */
+const MIN_REMAINING_BYTES = 3
+
+/**
+ * Disseminates broadcasts in gossip rounds and by piggybacking them on probe messages.
+ *
+ * Unlike in memberlist, a new broadcast triggers a round immediately, at most once per tenth of the gossip interval
+ * (see docs/decisions/0004). No timer runs while the queues are empty.
+ */
+export class Gossiper {
+  readonly #context: SwimContext
+  readonly #targets: GossipTargets
+  /** Allocated lazily, since most nodes in a large simulation are idle for long periods. */
+  #lanes: readonly BroadcastQueue[] = NO_LANES
+  #timer: TimerId = 0
+  #dueAt = 0
+  #lastRoundAt = Number.NEGATIVE_INFINITY
+
+  constructor(context: SwimContext) {
+    this.#context = context
+    this.#targets = new GossipTargets(context, (row) => this.#isEligible(row))
+  }
+
+  /** The number of queued messages in all lanes. */
+  get queued(): number {
+    let queued = 0
+    for (let lane = 0; lane < this.#lanes.length; lane++) queued += (this.#lanes[lane] as BroadcastQueue).size
+    return queued // called for every packet, so it avoids a closure
+  }
+
+  /** Returns the number of queued messages in one lane. */
+  queuedIn(lane: Lane): number {
+    return this.#lanes[lane]?.size ?? 0
+  }
+
+  /**
+   * Queues a message, replacing any with the same name. A message too large for a packet counts as sent, or it would
+   * keep the rounds running forever.
+   */
+  broadcast(message: Message, lane: Lane, name?: string, onSent?: () => void): void {
+    const { env } = this.#context
+    const size = env.sizeOf(message)
+    if (size + PART_OVERHEAD > env.packetBudget) {
+      onSent?.()
+      return
+    }
+    const queue = this.#queue(lane)
+    queue.add(message, size, name, onSent)
+    queue.prune(lane === 0 ? Math.max(MAX_QUEUED_UPDATES, this.#context.table.live) : MAX_QUEUED)
+    this.wake()
+  }
+
+  /** Sends a message directly to up to `maxPeers` random live members. */
+  sendToAll(message: Message, maxPeers: number): void {
+    const { table } = this.#context
+    const targets = this.#context.sample(maxPeers, (row) => table.isLive(row))
+    for (const row of targets) this.sendTo(table.peer(row), message)
+  }
+
+  /** Sends a message directly to one peer. */
+  sendTo(to: PeerId, message: Message): void {
+    const { env, transports } = this.#context
+    env.send(to, message, transports.channelTo(to))
+  }
+
+  /** Drops the queued update about a member. */
+  cancel(node: string): void {
+    this.#lanes[0]?.remove(node)
+  }
+
+  /** Limits each lane to `keep` messages. */
+  prune(keep: number): void {
+    for (const lane of this.#lanes) lane.prune(keep)
+  }
+
+  /**
+   * Sends a probe message with as many piggybacked broadcasts as fit.
+   * @param node - The receiver's name, used to look up checksum support.
+   * @param channel - Defaults to the channel that is known to work for the peer.
+   */
+  sendWithPiggyback(to: PeerId, node: string | undefined, message: Message, channel?: Channel): void {
+    const { env, transports } = this.#context
+    env.send(to, this.queued === 0 ? message : this.#piggyback(to, message, node), channel ?? transports.channelTo(to))
+  }
+
+  /** Schedules the next round: soon if a message is new, otherwise after the gossip interval. */
+  wake(): void {
+    if (this.queued === 0) return
+    const { env, options } = this.#context
+    const fresh = options.eagerGossip && this.#lanes.some((lane) => lane.hasFresh)
+    const gap = fresh ? options.gossipIntervalMs / 10 : options.gossipIntervalMs
+    const dueAt = Math.max(env.now(), this.#lastRoundAt + gap)
+    if (this.#timer !== 0) {
+      if (this.#dueAt <= dueAt) return
+      env.clearTimer(this.#timer)
+    }
+    this.#dueAt = dueAt
+    this.#timer = env.setTimer(dueAt - env.now(), TIMER.gossip, 0)
+  }
+
+  /** Runs one gossip round. */
+  onTimer(): void {
+    const { env, options } = this.#context
+    this.#timer = 0
+    this.#lastRoundAt = env.now()
+    const targets = this.#targets.next(options.gossipNodes)
+    for (const row of targets) {
+      const parts: Message[] = []
+      this.#fill(parts, env.packetBudget)
+      if (parts.length === 0) break
+      this.#send(row, parts)
+    }
+    // With many dead members, sampling may find no target, so retry. A node that is alone waits for the next join, but
+    // a leave or a removal must not wait with it.
+    if (targets.length > 0 || this.#hasLivePeer()) this.wake()
+    else for (const lane of this.#lanes) lane.releaseWaiters()
+  }
+
+  /** A node that has left is not one of the live members. */
+  #hasLivePeer(): boolean {
+    const { table, leaving } = this.#context
+    return table.live > (leaving ? 0 : 1)
+  }
+
+  /** Recently dead members still receive gossip, so that one that is alive learns that it must refute. */
+  #isEligible(row: Row): boolean {
+    const { env, options, table, selfRow } = this.#context
+    if (row === selfRow || this.#context.isExcluded(row)) return false
+    if (table.isLive(row)) return true
+    return table.state(row) === 'dead' && env.now() - table.changedAt(row) < options.gossipToTheDeadMs
+  }
+
+  /** Only members get the application's messages. A packet for any other address is not protected against replay. */
+  #piggyback(to: PeerId, message: Message, node: string | undefined): Message {
+    const { env, table } = this.#context
+    const parts: Message[] = [message]
+    const row = node === undefined ? NO_ROW : table.find(node)
+    const isMember = (row !== NO_ROW && table.peer(row) === to) || table.findPeer(to) !== NO_ROW
+    this.#fill(parts, env.packetBudget - env.sizeOf(message), isMember ? this.#lanes.length : 1)
+    return parts.length === 1 ? message : packet(parts, this.#supportsChecksum(row))
+  }
+
+  #send(row: Row, parts: readonly Message[]): void {
+    const { env, table, transports } = this.#context
+    const peer = table.peer(row)
+    env.send(peer, packet(parts, this.#supportsChecksum(row)), transports.channelTo(peer))
+  }
+
+  /** Returns whether a member supports checksums. Without one, a corrupted update would spread to the whole cluster. */
+  #supportsChecksum(row: Row): boolean {
+    return row !== NO_ROW && this.#context.table.maxVersion(row) >= CHECKSUM_VERSION
+  }
+
+  #fill(parts: Message[], budget: number, lanes = this.#lanes.length): void {
+    const limit = this.#transmitLimit()
+    let remaining = budget
+    for (let i = 0; i < lanes; i++) {
+      if (i > 0 && remaining <= MIN_REMAINING_BYTES) return
+      const lane = this.#lanes[i] as BroadcastQueue
+      if (lane.size > 0) remaining -= lane.take(remaining, PART_OVERHEAD, limit, parts, MAX_PARTS)
+    }
+  }
+
+  /**
+   * In clusters of up to nine members, the limit is raised to one transmission per peer, up to that of a ten-member
+   * cluster. Otherwise some members would be missed.
+   */
+  #transmitLimit(): number {
+    const { options, size } = this.#context
+    const { retransmitMult } = options
+    return Math.max(retransmitLimit(retransmitMult, size), Math.min(size - 1, 2 * retransmitMult))
+  }
+
+  #queue(lane: Lane): BroadcastQueue {
+    while (this.#lanes.length <= lane) this.#lanes = this.#lanes.concat(new BroadcastQueue())
+    return this.#lanes[lane] as BroadcastQueue
+  }
+}

@@ -1,0 +1,73 @@
+import type { PeerId } from '../../core/env.ts'
+import { emit, type SwimContext, TIMER } from './context.ts'
+import type { Gossiper } from './gossiper.ts'
+import { type Ack, type IndirectPing, type Nack, type Ping, SWIM_TAGS } from './messages.ts'
+import type { ProbeTimeouts } from './probe-timeouts.ts'
+
+/** A ping sent on another member's behalf. */
+interface Relay {
+  readonly requester: PeerId
+  readonly requesterNode: string | undefined
+  readonly sequence: number
+}
+
+/** The helper side of SWIM's indirect probes: pings the target and forwards the result. */
+export class IndirectProber {
+  readonly #context: SwimContext
+  readonly #gossip: Gossiper
+  readonly #timeouts: ProbeTimeouts | undefined
+  /** Allocated only while relays are pending, to save memory in large simulations. */
+  #open: Map<number, Relay> | undefined
+
+  constructor(context: SwimContext, gossip: Gossiper, timeouts: ProbeTimeouts | undefined) {
+    this.#context = context
+    this.#gossip = gossip
+    this.#timeouts = timeouts
+  }
+
+  /** @param sequence - A new sequence number of this node. */
+  begin(from: PeerId, request: IndirectPing, sequence: number): void {
+    const { env, node, options } = this.#context
+    this.#open ??= new Map()
+    if (this.#open.size >= MAX_RELAYS) return emit(this.#context, { type: 'input-rejected', code: 'ERR_TABLE_FULL' })
+    const { source: requester = from, sourceNode: requesterNode } = request
+    this.#open.set(sequence, { requester, requesterNode, sequence: request.sequence })
+    const timeoutMs = Math.max(options.probeTimeoutMs, (this.#timeouts?.of(request.node) ?? 0) / NACK_FRACTION)
+    if (request.nack) env.setTimer(timeoutMs * NACK_FRACTION, TIMER.relayNack, sequence)
+    env.setTimer(timeoutMs, TIMER.relayTimeout, sequence)
+    const ping: Ping = { tag: SWIM_TAGS.ping, sequence, node: request.node, source: env.self, sourceNode: node }
+    this.#gossip.sendWithPiggyback(request.target, request.node, ping)
+  }
+
+  /** Forwards an ack that belongs to a relayed ping. */
+  onAck({ sequence }: Ack): void {
+    const relay = this.#open?.get(sequence)
+    if (relay === undefined) return
+    this.end(sequence)
+    const ack: Ack = { tag: SWIM_TAGS.ack, sequence: relay.sequence, payload: NO_PAYLOAD }
+    this.#gossip.sendWithPiggyback(relay.requester, relay.requesterNode, ack)
+  }
+
+  /** Reports that the target has not responded yet. A later ack is still forwarded. */
+  sendNack(sequence: number): void {
+    const relay = this.#open?.get(sequence)
+    if (relay === undefined) return
+    const nack: Nack = { tag: SWIM_TAGS.nack, sequence: relay.sequence }
+    this.#gossip.sendWithPiggyback(relay.requester, relay.requesterNode, nack)
+  }
+
+  /** Stops waiting for an ack. */
+  end(sequence: number): void {
+    this.#open?.delete(sequence)
+    if (this.#open?.size === 0) this.#open = undefined
+  }
+}
+
+/**
+ * The nack is sent after this fraction of the probe timeout (Lifeguard, section IV-A). memberlist waits for the full
+ * timeout, so with its LAN settings the nack arrives just after the requester's period ends and counts as missing.
+ */
+const NACK_FRACTION = 0.8
+/** The limit on concurrent indirect pings. A requester that is turned away has other helpers. */
+const MAX_RELAYS = 1024
+const NO_PAYLOAD = new Uint8Array(0)

@@ -1,0 +1,141 @@
+import type { PeerId } from '../../core/env.ts'
+import type { Message } from '../../core/message.ts'
+import type { MemberView } from '../../core/ports.ts'
+import { NO_ROW, type Row } from './members.ts'
+import type { MemberState } from './messages.ts'
+
+/**
+ * The initial member list that all nodes of a simulated cluster share, with every member alive.
+ *
+ * It also assigns shared indexes to later changes, so that each node can store its differences in typed arrays. New
+ * members get rows after the initial ones, and a row gets a slot when any node first changes it. Updates reach every
+ * node, so the slots are densely used.
+ */
+export class MemberBase {
+  readonly views: readonly MemberView[]
+  /** The number of initial members. Their rows come first. */
+  readonly size: number
+  readonly #names: string[] = []
+  readonly #rows = new Map<string, Row>()
+  /**
+   * The numeric fields of each row, stored adjacently to share a cache line. See {@link SLOT} and the constants after
+   * it.
+   */
+  #cells: Int32Array
+  readonly #slotRows: Row[] = []
+  /** The last view created for each slot and state, since most nodes need the same one. */
+  readonly #lastViews: (MemberView | undefined)[] = []
+  /** Numbers updates by identity: all simulated receivers share one message object. */
+  readonly #updateNumbers = new WeakMap<Message, number>()
+  #updateCount = 0
+
+  /** @throws {RangeError} If a name is duplicated or a member is not alive. */
+  constructor(views: readonly MemberView[]) {
+    this.views = views.map(frozen)
+    this.size = views.length
+    this.#cells = new Int32Array(CELLS * (views.length + 1))
+    for (const { node, state, peer, incarnation, versions } of views) {
+      if (this.#rows.has(node)) throw new RangeError(`duplicate member name ${node}`)
+      if (state !== 'alive') throw new RangeError(`${node} is ${state}, but all initial members must be alive`)
+      const first = CELLS * this.#addRow(node)
+      this.#cells[first + PEER] = peer
+      this.#cells[first + INCARNATION] = incarnation
+      this.#cells[first + MAX_VERSION] = versions[1] ?? 0
+    }
+  }
+
+  /** The total number of rows, including members that only some nodes know. */
+  get rowCount(): number {
+    return this.#names.length
+  }
+
+  /** Returns the row of a member that any node knows, or `NO_ROW`. */
+  find(node: string): Row {
+    return this.#rows.get(node) ?? NO_ROW
+  }
+
+  /** Returns a member's row, creating it if needed. */
+  rowFor(node: string): Row {
+    const known = this.find(node)
+    return known === NO_ROW ? this.#addRow(node) : known
+  }
+
+  name(row: Row): string {
+    return this.#names[row] ?? ''
+  }
+
+  peer(row: Row): PeerId {
+    return (this.#cells[CELLS * row + PEER] ?? 0) as PeerId
+  }
+
+  incarnation(row: Row): number {
+    return (this.#cells[CELLS * row + INCARNATION] ?? 0) >>> 0
+  }
+
+  maxVersion(row: Row): number {
+    return this.#cells[CELLS * row + MAX_VERSION] ?? 0
+  }
+
+  /** Returns a row's slot, or {@link NO_SLOT} if no node has changed the row. */
+  slotOf(row: Row): number {
+    return row < 0 ? NO_SLOT : (this.#cells[CELLS * row + SLOT] as number)
+  }
+
+  /** Returns a row's slot, creating it if needed. */
+  slotFor(row: Row): number {
+    const known = this.slotOf(row)
+    if (known !== NO_SLOT) return known
+    const slot = this.#slotRows.push(row) - 1
+    this.#cells[CELLS * row + SLOT] = slot
+    return slot
+  }
+
+  rowAt(slot: number): Row {
+    return this.#slotRows[slot] as Row
+  }
+
+  /**
+   * Returns the view of an initial member with a different incarnation and state.
+   * @param cacheIndex - An index that identifies the slot and state.
+   */
+  viewWith(row: Row, incarnation: number, state: MemberState, cacheIndex: number): MemberView {
+    const last = this.#lastViews[cacheIndex]
+    if (last?.incarnation === incarnation) return last
+    const view = { ...(this.views[row] as MemberView), incarnation, state }
+    this.#lastViews[cacheIndex] = view
+    return view
+  }
+
+  /** Returns an update's number, assigned in order of first appearance. */
+  updateNumber(update: Message): number {
+    let number = this.#updateNumbers.get(update)
+    if (number === undefined) this.#updateNumbers.set(update, (number = this.#updateCount++))
+    return number
+  }
+
+  #addRow(node: string): Row {
+    const row = this.#names.push(node) - 1
+    this.#rows.set(node, row)
+    if (CELLS * row === this.#cells.length) {
+      const wider = new Int32Array(2 * this.#cells.length)
+      wider.set(this.#cells)
+      this.#cells = wider
+    }
+    this.#cells[CELLS * row + SLOT] = NO_SLOT
+    return row
+  }
+}
+
+/** Copies field by field, because V8 gives each frozen spread copy its own hidden class. */
+function frozen({ node, peer, meta, incarnation, state, versions }: MemberView): MemberView {
+  return Object.freeze({ node, peer, meta, incarnation, state, versions })
+}
+
+const SLOT = 0
+const PEER = 1
+const INCARNATION = 2
+const MAX_VERSION = 3
+const CELLS = 4
+
+/** The slot of a row that no node has changed. */
+const NO_SLOT = -1

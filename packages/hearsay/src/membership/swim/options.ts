@@ -1,0 +1,229 @@
+import { OptionError, unknownOption } from '../../base/option-error.ts'
+import type { Overrides } from '../../base/overrides.ts'
+
+/**
+ * Options for SWIM membership and failure detection. The defaults in {@link PROFILES} follow memberlist's
+ * `DefaultLANConfig`, `DefaultWANConfig` and `DefaultLocalConfig`, so that a node's timing matches the cluster it
+ * joins. Options that memberlist lacks are marked as extensions.
+ */
+export interface SwimOptions {
+  /** The interval between probes, in milliseconds (the protocol period in SWIM, section 4). */
+  readonly probeIntervalMs: number
+  /**
+   * How long to wait for a direct ack before probing indirectly, in milliseconds. Set it to about the 99th percentile
+   * round-trip time.
+   */
+  readonly probeTimeoutMs: number
+  /** The number of members asked to probe indirectly (SWIM's k). */
+  readonly indirectChecks: number
+  /**
+   * A broadcast is transmitted `retransmitMult` × ceil(log10(n + 1)) times (λ log n in SWIM, section 4.1), and more
+   * often in clusters of fewer than ten members.
+   */
+  readonly retransmitMult: number
+  /** The minimum suspicion timeout is `suspicionMult` × log10(n) × the probe interval (Lifeguard's α). */
+  readonly suspicionMult: number
+  /** The maximum suspicion timeout, as a multiple of the minimum (Lifeguard's β). */
+  readonly suspicionMaxTimeoutMult: number
+  /**
+   * The interval between full state exchanges with a random member, in milliseconds. It is scaled up above 32 members.
+   * 0 disables them.
+   */
+  readonly pushPullIntervalMs: number
+  /** The interval between gossip rounds while broadcasts are queued, in milliseconds. */
+  readonly gossipIntervalMs: number
+  /** The number of members that each gossip round is sent to. */
+  readonly gossipNodes: number
+  /**
+   * How long dead members still receive gossip so that they can refute, in milliseconds. After that, SWIM drops them.
+   */
+  readonly gossipToTheDeadMs: number
+  /** The exclusive upper bound of the local health score (Lifeguard's S + 1). */
+  readonly awarenessMaxMultiplier: number
+  /**
+   * How long a member must be dead before another address may take its name, in milliseconds. With 0, memberlist's
+   * default, the name is released only by a graceful leave. hearsay defaults to 1, because rescheduled containers
+   * routinely return at a new address.
+   */
+  readonly deadNodeReclaimMs: number
+  /** The timeout for an exchange over a stream, in milliseconds. */
+  readonly streamTimeoutMs: number
+  /** Lifeguard's local health: a node that misses acks lengthens its own probes. */
+  readonly localHealth: boolean
+  /**
+   * Lifeguard's dynamic suspicion: the timeout shrinks as other members confirm. If disabled, the minimum timeout
+   * always applies, as in plain SWIM.
+   */
+  readonly dynamicSuspicion: boolean
+  /** Lifeguard's buddy system: a probe to a suspect includes the suspicion. */
+  readonly buddySystem: boolean
+  /** Lifeguard's nacks: a helper reports that it could not reach the target of an indirect probe. */
+  readonly nacks: boolean
+  /** Whether an unanswered probe is retried over TCP. */
+  readonly streamPing: boolean
+  /** Extension: new updates are gossiped immediately, at most once per tenth of the gossip interval. */
+  readonly eagerGossip: boolean
+  /** Extension: some members probe a suspect next, in proportion to the confirmations that are still missing. */
+  readonly probeSuspectsFirst: boolean
+  /**
+   * Extension: a suspect whose host repeatedly refuses connections from several members has only one probe timeout to
+   * refute.
+   */
+  readonly refusalEvidence: boolean
+  /**
+   * Extension: indirect probes start after 40% of the probe timeout, and a probe ends as soon as every helper has sent
+   * a nack.
+   */
+  readonly earlyIndirectProbes: boolean
+  /**
+   * Extension: a suspect is notified directly, by its accuser and again before it is declared dead, and replies
+   * directly.
+   */
+  readonly notifySuspects: boolean
+  /** Extension: when most members do not answer, all are pinged together, and the silent ones are declared dead. */
+  readonly rollCall: boolean
+  /**
+   * Extension: each member's probe timeout follows its measured round trips (RFC 6298), up to the probe interval. A near
+   * member is probed indirectly sooner, and a distant one is not suspected because of its distance. Off in all profiles.
+   */
+  readonly adaptiveTimeouts: boolean
+  /** Whether the node refutes suspicions about itself. Disable it only to verify that tests detect the fault. */
+  readonly refute: boolean
+}
+
+/** The name of a memberlist timing profile. */
+export type ProfileName = 'lan' | 'wan' | 'local'
+
+const LAN: SwimOptions = {
+  probeIntervalMs: 1000,
+  probeTimeoutMs: 500,
+  indirectChecks: 3,
+  retransmitMult: 4,
+  suspicionMult: 4,
+  suspicionMaxTimeoutMult: 6,
+  pushPullIntervalMs: 30_000,
+  gossipIntervalMs: 200,
+  gossipNodes: 3,
+  gossipToTheDeadMs: 30_000,
+  awarenessMaxMultiplier: 8,
+  deadNodeReclaimMs: 1,
+  streamTimeoutMs: 10_000,
+  localHealth: true,
+  dynamicSuspicion: true,
+  buddySystem: true,
+  nacks: true,
+  streamPing: true,
+  eagerGossip: true,
+  probeSuspectsFirst: true,
+  refusalEvidence: true,
+  earlyIndirectProbes: true,
+  notifySuspects: true,
+  rollCall: true,
+  adaptiveTimeouts: false,
+  refute: true,
+}
+
+/** The default SWIM options for each type of network. */
+export const PROFILES: Readonly<Record<ProfileName, SwimOptions>> = {
+  lan: LAN,
+  wan: {
+    ...LAN,
+    probeIntervalMs: 5000,
+    probeTimeoutMs: 3000,
+    suspicionMult: 6,
+    pushPullIntervalMs: 60_000,
+    gossipIntervalMs: 500,
+    gossipNodes: 4,
+    gossipToTheDeadMs: 60_000,
+    streamTimeoutMs: 30_000,
+  },
+  local: {
+    ...LAN,
+    probeTimeoutMs: 200,
+    indirectChecks: 1,
+    retransmitMult: 2,
+    suspicionMult: 3,
+    pushPullIntervalMs: 15_000,
+    gossipIntervalMs: 100,
+    gossipToTheDeadMs: 15_000,
+    streamTimeoutMs: 1000,
+  },
+}
+
+/**
+ * Overrides that disable all Lifeguard and hearsay extensions, leaving SWIM as published (Das, Gupta and Motivala, DSN
+ * 2002).
+ *
+ * @example
+ * const node = await createNode({ swim: PLAIN_SWIM })
+ */
+export const PLAIN_SWIM: Partial<SwimOptions> = {
+  localHealth: false,
+  dynamicSuspicion: false,
+  buddySystem: false,
+  nacks: false,
+  streamPing: false,
+  eagerGossip: false,
+  probeSuspectsFirst: false,
+  refusalEvidence: false,
+  earlyIndirectProbes: false,
+  notifySuspects: false,
+  rollCall: false,
+}
+
+/**
+ * Applies overrides to a profile and validates the result.
+ * @throws {OptionError} Naming the first invalid or unknown option.
+ */
+export function swimOptions(profile: ProfileName = 'lan', overrides: Overrides<SwimOptions> = {}): SwimOptions {
+  if (!Object.hasOwn(PROFILES, profile)) {
+    throw new OptionError(OWNER, 'profile', profile, `one of ${Object.keys(PROFILES).join(', ')}`)
+  }
+  const base = PROFILES[profile]
+  const defined = Object.entries(overrides).filter(([, value]) => value !== undefined)
+  for (const [name, value] of defined) checkOption(name, value, base)
+  const options = { ...base, ...Object.fromEntries(defined) } as SwimOptions
+  if (options.probeTimeoutMs > options.probeIntervalMs) {
+    throw new OptionError(
+      OWNER,
+      'probeTimeoutMs',
+      options.probeTimeoutMs,
+      `at most probeIntervalMs (${options.probeIntervalMs})`,
+    )
+  }
+  return options
+}
+
+/** The prefix of option names in error messages. */
+const OWNER = 'swim'
+
+/** Minimum values other than 0. A duration that drives a timer must be positive. */
+const MINIMUMS: Readonly<Partial<Record<keyof SwimOptions, number>>> = {
+  probeIntervalMs: 1,
+  probeTimeoutMs: 1,
+  gossipIntervalMs: 1,
+  retransmitMult: 1,
+  suspicionMult: 1,
+  suspicionMaxTimeoutMult: 1,
+  awarenessMaxMultiplier: 1,
+  streamTimeoutMs: 1,
+}
+
+const COUNTS: ReadonlySet<string> = new Set([
+  'indirectChecks',
+  'gossipNodes',
+  'awarenessMaxMultiplier',
+  'retransmitMult',
+])
+
+function checkOption(name: string, value: unknown, base: SwimOptions): void {
+  if (!Object.hasOwn(base, name)) throw unknownOption(OWNER, name, value, Object.keys(base))
+  const defaultValue = base[name as keyof SwimOptions]
+  if (typeof value !== typeof defaultValue) throw new OptionError(OWNER, name, value, `a ${typeof defaultValue}`)
+  if (typeof value !== 'number') return
+  const min = MINIMUMS[name as keyof SwimOptions] ?? 0
+  const isIntegral = !COUNTS.has(name) || Number.isInteger(value)
+  if (!(value >= min && value <= 2_147_483_647) || !isIntegral) {
+    throw new OptionError(OWNER, name, value, `${isIntegral ? 'a number' : 'an integer'} from ${min} to 2147483647`)
+  }
+}

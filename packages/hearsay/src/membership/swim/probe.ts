@@ -1,0 +1,60 @@
+import type { TimerId } from '../../core/env.ts'
+import { NO_ROW, type Row } from './members.ts'
+
+/** The target of a ping. The name detects a row that has been reused for another member. */
+export interface PingTarget {
+  readonly sequence: number
+  readonly row: Row
+  readonly node: string
+}
+
+/**
+ * The state of a node's current probe. The object is reused, because allocating one per period made garbage collection
+ * cost 5% of a large simulation's time.
+ */
+export class Probe implements PingTarget {
+  isRunning = false
+  sequence = 0
+  /** The sequence number of the extra ping sent over a connection when datagrams do not reach the peer. */
+  connectionSequence: number | undefined
+  row: Row = NO_ROW
+  node = ''
+  /** The target's incarnation at the start, so that a failed probe does not count against a later one. */
+  incarnation = 0
+  startedAt = 0
+  /** How long the probe waits for an ack, in milliseconds. It ends on the nearest tick. */
+  durationMs = 0
+  /** How long the probe lasts even if every helper has sent a nack, in milliseconds. */
+  minDurationMs = 0
+  /** Whether the target's own ack has been used as a round-trip sample. */
+  isMeasured = false
+  /** The timer for the next step if no ack arrives. */
+  timer: TimerId = 0
+  /** Whether indirect probes have been requested. */
+  indirect = false
+  helpers = 0
+  expectedNacks = 0
+  nacks = 0
+  /** Whether a TCP ping was sent. */
+  streamTried = false
+  /** Whether the target answered the TCP ping. */
+  streamAnswered = false
+  /** Whether the TCP ping failed with "connection refused". */
+  refused = false
+
+  /** Resets all fields for a new probe. */
+  begin(sequence: number, row: Row, node: string, incarnation: number, startedAt: number, durationMs: number): void {
+    this.isRunning = true
+    this.sequence = sequence
+    this.connectionSequence = undefined
+    this.row = row
+    this.node = node
+    this.incarnation = incarnation
+    this.startedAt = startedAt
+    this.durationMs = durationMs
+    this.minDurationMs = 0
+    this.timer = 0
+    this.indirect = this.streamTried = this.streamAnswered = this.refused = this.isMeasured = false
+    this.helpers = this.expectedNacks = this.nacks = 0
+  }
+}

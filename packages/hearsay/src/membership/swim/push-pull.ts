@@ -1,0 +1,254 @@
+import type { PeerId } from '../../core/env.ts'
+import type { UndeliverableEvent } from '../../core/event.ts'
+import type { Message } from '../../core/message.ts'
+import type { RejectionCode } from '../../core/ports.ts'
+import { sameBytes } from '../../base/bytes.ts'
+import { randomFloat } from '../../base/rng.ts'
+import { type SwimContext, TIMER, emit } from './context.ts'
+import { pushPullIntervalMs } from './formulas.ts'
+import { checkUpdate } from './limits.ts'
+import { NO_ROW } from './members.ts'
+import { type MemberRecord, type PushPull, type PushPullReply, type Refusal, SWIM_TAGS } from './messages.ts'
+import type { StateRules } from './rules.ts'
+import { differingIndexes, haveVersionsOfBase } from './shared-views.ts'
+import { findIncompatible } from './versions.ts'
+
+/** Limits the exchanges that implausible input can cause. */
+const CATCH_UP_INTERVAL_MS = 1000
+
+/** Returns the application's part of a push-pull. */
+export type StateProvider = (join: boolean) => Message | undefined
+
+/** Sends and receives the `waiting` field of push-pulls. */
+export interface WaitingExchange {
+  readonly distance: number
+  /** Called when the table of another node has been merged. */
+  onMemberList(peer: PeerId, distance: number): void
+}
+
+/** Decides whether a peer's member table is merged. */
+type MergeFilter = (members: readonly MemberRecord[]) => boolean
+
+/**
+ * Exchanges full member tables over a stream. This is how a node joins, and it repairs whatever gossip missed
+ * (anti-entropy; Demers et al., 1987).
+ */
+export class PushPullExchange {
+  waiting: WaitingExchange | undefined
+  /** Whether a join asks for the peer's table before it sends this node's, which memberlist would merge in any case. */
+  asksFirst: (() => boolean) | undefined
+  /** Whether the first table from a peer listed this node as dead, or not at all. Undefined until then. */
+  wasAbsent: boolean | undefined
+  readonly #context: SwimContext
+  readonly #rules: StateRules
+  #joining: Map<PeerId, 'asking' | 'pushing'> | undefined
+  /** The pulls that await a response, by peer. */
+  #pulls: Map<PeerId, { readonly shouldMerge: MergeFilter; readonly pending: number }> | undefined
+  #provideState: StateProvider | undefined
+  #nextCatchUpAt = 0
+
+  constructor(context: SwimContext, rules: StateRules) {
+    this.#context = context
+    this.#rules = rules
+  }
+
+  provideState(provider: StateProvider): void {
+    this.#provideState = provider
+  }
+
+  start(): void {
+    const { env, options, random } = this.#context
+    if (options.pushPullIntervalMs > 0)
+      env.setTimer(randomFloat(random) * options.pushPullIntervalMs, TIMER.pushPull, 0)
+  }
+
+  /** Starts a periodic exchange with a random member and schedules the next. */
+  onTimer(): void {
+    const { env, options, table, size, leaving } = this.#context
+    const [row] = this.#context.sample(1, (candidate) => table.isAlive(candidate))
+    if (row !== undefined && !leaving) this.#push(table.peer(row), false)
+    env.setTimer(pushPullIntervalMs(options.pushPullIntervalMs, size), TIMER.pushPull, 0)
+  }
+
+  /** Starts an exchange with a peer, if it is a member. */
+  syncWith(peer: PeerId): void {
+    const { table, leaving } = this.#context
+    const row = table.findPeer(peer)
+    if (row !== NO_ROW && table.isAlive(row) && !leaving) this.#push(peer, false)
+  }
+
+  /** Starts an exchange with a peer that may not be a member yet. */
+  join(peer: PeerId): void {
+    this.#joining ??= new Map()
+    if (this.#joining.has(peer)) return // the pending join reports the outcome for both
+    const row = this.#context.table.findPeer(peer)
+    const asksFirst = this.asksFirst?.() === true && (row === NO_ROW || !this.#context.table.isAlive(row))
+    this.#joining.set(peer, asksFirst ? 'asking' : 'pushing')
+    if (asksFirst) this.#ask(peer, true)
+    else this.#push(peer, true)
+  }
+
+  /**
+   * Fetches a peer's table by pushing an empty one. It does not wait for an earlier pull, whose connection attempt may have
+   * been backing off since before the network healed.
+   */
+  pull(peer: PeerId, shouldMerge: MergeFilter): void {
+    this.#pulls ??= new Map()
+    this.#pulls.set(peer, { shouldMerge, pending: (this.#pulls.get(peer)?.pending ?? 0) + 1 })
+    this.#ask(peer, false)
+  }
+
+  #ask(peer: PeerId, join: boolean): void {
+    const message: PushPull = { tag: SWIM_TAGS.pushPull, join, members: [], state: undefined, expectsReply: true }
+    this.#context.env.send(peer, message, 'stream')
+  }
+
+  /** Replies with the local table, then merges the peer's. */
+  onPushPull(from: PeerId, theirs: PushPull): void {
+    const { env } = this.#context
+    const ours: PushPullReply = this.#table(SWIM_TAGS.pushPullReply, theirs.join)
+    env.send(from, ours, 'stream')
+    this.#merge(from, theirs, ours.members)
+  }
+
+  onReply(from: PeerId, theirs: PushPullReply): void {
+    this.#context.transports.observe(from, 'stream', true)
+    if (theirs.join && this.#joining?.get(from) === 'asking') {
+      this.#joining.set(from, 'pushing')
+      return this.#push(from, true)
+    }
+    const shouldMerge = theirs.join ? undefined : this.#endPull(from)
+    if (shouldMerge !== undefined) {
+      if (shouldMerge(theirs.members) && this.#merge(from, { ...theirs, state: undefined }) === undefined)
+        this.#push(from, true)
+      return
+    }
+    const rejection = this.#merge(from, theirs)
+    const { node, env, onDetection } = this.#context
+    onDetection?.({
+      type: 'peer-table',
+      peer: from,
+      listsSelf: theirs.members.some((member) => member.node === node && member.peer === env.self),
+    })
+    if (this.#joining?.get(from) !== 'pushing') return
+    this.#joining.delete(from)
+    if (rejection === undefined) emit(this.#context, { type: 'joined', peer: from })
+    else emit(this.#context, { type: 'join-failed', peer: from, reason: rejection, refused: false })
+  }
+
+  /**
+   * Counts discarded input. A counter that is too far ahead is either forged, or this node has missed many updates. The
+   * response to an exchange with the sender, or with any member if the sender is not one, tells which.
+   */
+  reject(from: PeerId, code: RejectionCode): void {
+    const { env, table, selfRow, leaving } = this.#context
+    emit(this.#context, { type: 'input-rejected', code })
+    if (code !== 'ERR_TOO_FAR_AHEAD' || leaving || env.now() < this.#nextCatchUpAt) return
+    this.#nextCatchUpAt = env.now() + CATCH_UP_INTERVAL_MS
+    const sender = table.findPeer(from)
+    const [row] =
+      sender !== NO_ROW && sender !== selfRow
+        ? [sender]
+        : this.#context.sample(1, (candidate) => table.isLive(candidate))
+    if (row !== undefined) this.#push(table.peer(row), false)
+  }
+
+  onRefusal(from: PeerId, refusal: Refusal): void {
+    this.#endPull(from)
+    this.#failJoin(from, `refused: ${refusal.reason}`)
+  }
+
+  onUndeliverable(event: UndeliverableEvent): void {
+    if (event.message.tag !== SWIM_TAGS.pushPull) return
+    const { join, members } = event.message as PushPull
+    if (members.length === 0 && !join) this.#endPull(event.to)
+    else this.#failJoin(event.to, event.reason, event.refused)
+    const { env, options, table, transports } = this.#context
+    const row = table.findPeer(event.to)
+    // A stream that has timed out may have begun before its member was back.
+    const isRecent = row === NO_ROW || env.now() - table.changedAt(row) < options.streamTimeoutMs
+    if (event.refused || !isRecent) transports.onStreamFailure(event.to)
+  }
+
+  #endPull(peer: PeerId): MergeFilter | undefined {
+    const pull = this.#pulls?.get(peer)
+    if (pull !== undefined && pull.pending > 1) this.#pulls?.set(peer, { ...pull, pending: pull.pending - 1 })
+    else this.#pulls?.delete(peer)
+    return pull?.shouldMerge
+  }
+
+  #failJoin(peer: PeerId, reason: string, refused = false): void {
+    if (this.#joining?.delete(peer)) emit(this.#context, { type: 'join-failed', peer, reason, refused })
+  }
+
+  #push(peer: PeerId, join: boolean): void {
+    this.#context.counters.pushPulls++
+    const message: PushPull = { ...this.#table(SWIM_TAGS.pushPull, join), expectsReply: true }
+    this.#context.env.send(peer, message, 'stream')
+  }
+
+  #table<Tag>(tag: Tag, join: boolean): Omit<PushPull, 'tag'> & { readonly tag: Tag } {
+    const table = { tag, join, members: this.#members(), state: this.#provideState?.(join) }
+    const waiting = this.waiting?.distance ?? 0
+    return waiting === 0 ? table : { ...table, waiting }
+  }
+
+  #members(): readonly MemberRecord[] {
+    const { table, admission } = this.#context
+    if (!admission?.excluded) return table.views()
+    return [...table.rows()].filter((row) => !admission.isExcluded(row)).map((row) => table.view(row))
+  }
+
+  /** Merges a peer's state. Returns the reason if it is incompatible. */
+  #merge(
+    from: PeerId,
+    theirs: PushPull | PushPullReply,
+    ours: readonly MemberRecord[] = this.#members(),
+  ): string | undefined {
+    const isSolicited = theirs.tag === SWIM_TAGS.pushPullReply
+    this.wasAbsent ??= !theirs.members.some(({ node, state }) => node === this.#context.node && state !== 'dead')
+    const { node: self, table, selfRow } = this.#context
+    // the metadata holds the instance id, so no recording from an earlier run has it
+    const mayBeReplay =
+      !isSolicited && !theirs.members.some(({ node, meta }) => node === self && sameBytes(meta, table.meta(selfRow)))
+    const rejection = this.#mergeMembers(from, theirs.members, ours, isSolicited, mayBeReplay)
+    if (rejection !== undefined) {
+      emit(this.#context, { type: 'incompatible', peer: from, reason: rejection })
+      return rejection
+    }
+    if (theirs.state !== undefined) {
+      emit(this.#context, { type: 'state', from, join: theirs.join, isSolicited, mayBeReplay, state: theirs.state })
+    }
+    if (theirs.members.length > 0 && this.#context.table.live > 1) this.waiting?.onMemberList(from, theirs.waiting ?? 0)
+    return undefined
+  }
+
+  /** Skips records that are the same object, as they often are in simulations with a shared table. */
+  #mergeMembers(
+    from: PeerId,
+    theirs: readonly MemberRecord[],
+    ours: readonly MemberRecord[],
+    isSolicited: boolean,
+    mayBeReplay: boolean,
+  ): string | undefined {
+    const rejection = haveVersionsOfBase(ours, theirs) ? undefined : findIncompatible(ours, theirs)
+    if (rejection !== undefined) return rejection
+    for (const index of differingIndexes(theirs, ours))
+      this.#mergeMember(from, theirs[index] as MemberRecord, isSolicited, mayBeReplay)
+    return undefined
+  }
+
+  /** A peer's record of a dead member counts only as a suspicion, since the member may have refuted it. */
+  #mergeMember(from: PeerId, member: MemberRecord, isSolicited: boolean, mayBeReplay: boolean): void {
+    const { node, incarnation } = member
+    if (this.#rules.isRedundant(member)) return
+    const code = checkUpdate(this.#context, member, isSolicited)
+    const isSeed = isSolicited && this.#joining?.has(from) === true // its list may have any size
+    if (code !== undefined) this.reject(from, code)
+    else if (member.state === 'alive')
+      this.#rules.onAlive({ ...member, tag: SWIM_TAGS.alive }, isSeed ? undefined : from)
+    else if (mayBeReplay && node !== this.#context.node) return
+    else if (member.state === 'left') this.#rules.onDead({ tag: SWIM_TAGS.dead, incarnation, node, from: node })
+    else this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from: this.#context.node })
+  }
+}

@@ -1,0 +1,90 @@
+import type { UndeliverableEvent } from '../../core/event.ts'
+import type { MemberView } from '../../core/ports.ts'
+import { randomFloat } from '../../base/rng.ts'
+import type { SwimContext } from './context.ts'
+import type { Row } from './members.ts'
+import { type StreamAck, type StreamPing, type Suspect, SWIM_TAGS } from './messages.ts'
+import { STREAM_PING_VERSION } from './versions.ts'
+
+/** Receives the results of refusal checks. */
+export interface RefusalListener {
+  /** This node's connection was refused too. */
+  accuse(suspect: Suspect): void
+  /** The final check, shortly before the refutation deadline, was also refused. */
+  confirmExit(row: Row): void
+}
+
+/** The average number of members that verify a reported refusal. One confirmation is enough. */
+const WITNESSES = 3
+/** The limit on concurrent checks. */
+const MAX_CHECKS = 64
+
+/**
+ * Uses "connection refused" as evidence that a process has exited. A single report is not enough: other members verify
+ * it, and each checks again before declaring the member dead (see docs/decisions/0005).
+ */
+export class RefusalEvidence {
+  readonly #context: SwimContext
+  readonly #nextSequence: () => number
+  readonly #listener: RefusalListener
+  /** What to do if a TCP ping is refused, by its sequence number. */
+  #checks: Map<number, () => void> | undefined
+
+  constructor(context: SwimContext, nextSequence: () => number, listener: RefusalListener) {
+    this.#context = context
+    this.#nextSequence = nextSequence
+    this.#listener = listener
+  }
+
+  /** Handles another member's report of a refusal. A few randomly chosen recipients verify it immediately. */
+  onWitness(row: Row): void {
+    const { live, random } = this.#context
+    const others = Math.max(1, live - 2) // excluding this node and the suspect
+    if (randomFloat(random) < WITNESSES / others) this.check(row, false)
+  }
+
+  check(row: Row, isFinal: boolean): void {
+    const { table } = this.#context
+    const member = table.view(row)
+    if (table.maxVersion(row) >= STREAM_PING_VERSION) this.ping(member, () => this.#onRefused(row, member, isFinal))
+  }
+
+  /** Sends a TCP ping, unless `maxChecks` are in progress. */
+  ping({ node, peer }: Pick<MemberView, 'node' | 'peer'>, onRefused: () => void, maxChecks: number = MAX_CHECKS): void {
+    const { env, node: sourceNode } = this.#context
+    this.#checks ??= new Map()
+    if (this.#checks.size >= maxChecks) return
+    const sequence = this.#nextSequence()
+    this.#checks.set(sequence, onRefused)
+    const ping: StreamPing = {
+      tag: SWIM_TAGS.streamPing,
+      expectsReply: true,
+      sequence,
+      node,
+      source: env.self,
+      sourceNode,
+    }
+    env.send(peer, ping, 'stream')
+  }
+
+  /** The suspect is running, so the suspicion follows its normal timeout. */
+  onStreamAck({ sequence }: StreamAck): void {
+    this.#checks?.delete(sequence)
+  }
+
+  onUndeliverable({ message, refused }: UndeliverableEvent): void {
+    const { tag, sequence } = message as StreamPing
+    const check = tag === SWIM_TAGS.streamPing ? this.#checks?.get(sequence) : undefined
+    if (check === undefined) return
+    this.#checks?.delete(sequence)
+    if (refused) check()
+  }
+
+  #onRefused(row: Row, { node, incarnation }: MemberView, isFinal: boolean): void {
+    const { table, node: self } = this.#context
+    const isSameInstance = table.find(node) === row && table.incarnation(row) === incarnation
+    if (!isSameInstance || table.suspicion(row) === undefined) return // the suspect has refuted or restarted
+    if (isFinal) this.#listener.confirmExit(row)
+    else this.#listener.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from: self, refused: true })
+  }
+}

@@ -1,0 +1,142 @@
+import { randomInt } from '../../base/rng.ts'
+import type { PeerId } from '../../core/env.ts'
+import type { SwimContext } from './context.ts'
+import { suspicionTimeoutMs } from './formulas.ts'
+import { NO_ROW, type Row } from './members.ts'
+import { type Dead, type IndirectPing, type Ping, type StreamPing, SWIM_TAGS } from './messages.ts'
+import { STREAM_PING_VERSION } from './versions.ts'
+
+/** The number of members that are called first, to find out whether most of the cluster is silent. */
+const SAMPLE_SIZE = 16
+/** The limit on members in one roll call. A larger cluster needs several. */
+const MAX_ROLL = 1024
+/** A roll call is abandoned once this share of the called members has answered, since their probes will find the rest. */
+const ENOUGH_SURVIVORS = 0.4
+/** The most protocol periods in which every silent member is called once. */
+const PASS_PERIODS = 6
+/** A member is called at least this often, which includes each of the three paths. */
+const MIN_CALLS = 4
+/** The share of the maximum suspicion timeout that applies if some answers have shown that this node works. */
+const WITNESSED_TIMEOUT = 2 / 3
+
+/** A member that has not answered. */
+interface Absentee {
+  readonly node: string
+  readonly incarnation: number
+  calls: number
+}
+
+/**
+ * Detects the loss of most of the cluster. The few survivors would need minutes to probe every member, at one probe per
+ * period and with the worst health score. A roll call pings all members again and again, directly, through those that
+ * have answered and over TCP, and reports the ones that stay silent (see docs/decisions/0016).
+ */
+export class RollCall {
+  readonly #context: SwimContext
+  readonly #nextSequence: () => number
+  /** By the sequence number of their pings. The member that was called longest ago comes first. */
+  readonly #absent = new Map<number, Absentee>()
+  /** The sequence numbers of the enrolled members, by peer. */
+  readonly #sequences = new Map<PeerId, number>()
+  readonly #present = new Map<string, PeerId>()
+  readonly #timeoutPeriods: number
+  /** Time is counted in protocol periods, so it stands still while this node cannot probe. */
+  #period = 0
+  #lastAnswerPeriod = 0
+  #called = 0
+
+  constructor(context: SwimContext, nextSequence: () => number) {
+    const { options, size } = context
+    this.#context = context
+    this.#nextSequence = nextSequence
+    this.#timeoutPeriods = options.suspicionMaxTimeoutMult * suspicionTimeoutMs(options.suspicionMult, size, 1)
+    this.#enroll(SAMPLE_SIZE)
+  }
+
+  /** Handles an ack of any kind. */
+  onAck(sequence: number): void {
+    const { table } = this.#context
+    const absentee = this.#absent.get(sequence)
+    if (absentee === undefined) return
+    this.#absent.delete(sequence)
+    this.#lastAnswerPeriod = this.#period
+    const row = this.#rowOf(absentee)
+    if (row !== NO_ROW) this.#present.set(absentee.node, table.peer(row))
+  }
+
+  /** Any message counts as an answer. An overloaded node reads its acks too late, but still reads older messages. */
+  onTraffic(from: PeerId): void {
+    const sequence = this.#sequences.get(from)
+    if (sequence !== undefined) this.onAck(sequence)
+  }
+
+  /** Runs one protocol period. Returns the verdicts, possibly none, once the roll call has ended. */
+  onPeriod(): readonly Dead[] | undefined {
+    if (this.#present.size > ENOUGH_SURVIVORS * this.#called) return []
+    if (this.#period === 2) this.#enroll(MAX_ROLL)
+    for (const [sequence, absentee] of this.#absent) if (this.#rowOf(absentee) === NO_ROW) this.#absent.delete(sequence)
+    if (this.#isOver()) {
+      const from = this.#context.node
+      return [...this.#absent.values()].map(({ node, incarnation }) => ({
+        tag: SWIM_TAGS.dead,
+        incarnation,
+        node,
+        from,
+      }))
+    }
+    this.#period++
+    const count = Math.max(SAMPLE_SIZE, Math.ceil(this.#absent.size / PASS_PERIODS))
+    for (const [sequence, absentee] of [...this.#absent].slice(0, count)) {
+      this.#absent.delete(sequence)
+      this.#absent.set(sequence, absentee)
+      this.#call(sequence, absentee)
+    }
+    return undefined
+  }
+
+  /** A late answer may mean that the network has healed, so all others get another call before any verdict. */
+  #isOver(): boolean {
+    if (this.#absent.size === 0) return true
+    const timeout = this.#timeoutPeriods * (this.#present.size > 0 ? WITNESSED_TIMEOUT : 1)
+    if (this.#period < timeout || this.#period <= this.#lastAnswerPeriod + PASS_PERIODS) return false
+    return [...this.#absent.values()].every(({ calls }) => calls >= MIN_CALLS)
+  }
+
+  #enroll(count: number): void {
+    const { table } = this.#context
+    const enrolled = new Set([...this.#present.keys(), ...[...this.#absent.values()].map(({ node }) => node)])
+    const isMissing = (row: Row): boolean => table.isLive(row) && !enrolled.has(table.node(row))
+    for (const row of this.#context.sample(count, isMissing)) {
+      const sequence = this.#nextSequence()
+      this.#absent.set(sequence, { node: table.node(row), incarnation: table.incarnation(row), calls: 0 })
+      this.#sequences.set(table.peer(row), sequence)
+    }
+  }
+
+  #call(sequence: number, absentee: Absentee): void {
+    const { env, table, options, random, transports, node: sourceNode } = this.#context
+    const row = this.#rowOf(absentee)
+    const target = table.peer(row)
+    const fields = { sequence, node: absentee.node, source: env.self, sourceNode }
+    const calls = ++absentee.calls
+    if (calls === 1) this.#called++
+    if (calls === MIN_CALLS - 1 && options.streamPing && table.maxVersion(row) >= STREAM_PING_VERSION) {
+      const ping: StreamPing = { ...fields, tag: SWIM_TAGS.streamPing, expectsReply: true }
+      env.send(target, ping, 'stream')
+    } else if (calls % MIN_CALLS === 0 && this.#present.size > 0) {
+      const helper = [...this.#present.values()][randomInt(random, this.#present.size)] as PeerId
+      const request: IndirectPing = { ...fields, tag: SWIM_TAGS.indirectPing, target, nack: false }
+      env.send(helper, request, transports.channelTo(helper))
+    } else {
+      const ping: Ping = { ...fields, tag: SWIM_TAGS.ping, node: '' } // so that the acks do not use up gossip transmissions
+      env.send(target, ping, 'datagram')
+    }
+  }
+
+  /** Returns `NO_ROW` if the member is gone, or has shown that it is alive by raising its incarnation. */
+  #rowOf({ node, incarnation }: Absentee): Row {
+    const { table } = this.#context
+    const row = table.find(node)
+    return table.isLiveUpTo(row, incarnation) ? row : NO_ROW
+  }
+}

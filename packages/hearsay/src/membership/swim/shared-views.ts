@@ -1,0 +1,75 @@
+import type { MemberView } from '../../core/ports.ts'
+import type { Row } from './members.ts'
+import type { MemberRecord } from './messages.ts'
+
+/** The shared base of a simulated member list, and the rows that differ from it. */
+interface Origin {
+  readonly base: readonly MemberView[]
+  readonly changed: readonly Row[]
+}
+
+/** Keyed by the list, so that simulated messages have the same fields as real ones. */
+const origins = new WeakMap<readonly MemberRecord[], Origin>()
+
+/** Returns a copy of the base in which the `changed` rows are replaced by `view(row)`. */
+export function changedViews(
+  base: readonly MemberView[],
+  changed: Iterable<Row>,
+  view: (row: Row) => MemberView,
+): readonly MemberView[] {
+  const views = base.slice()
+  const rows = [...changed].sort((a, b) => a - b)
+  for (const row of rows) views[row] = view(row)
+  origins.set(views, { base, changed: rows })
+  return views
+}
+
+/** Returns a list's changed records and the base records they replace, or `undefined` if the list has no base. */
+export function changedRecords(
+  list: readonly MemberRecord[],
+):
+  | { readonly base: readonly MemberRecord[]; readonly now: MemberRecord[]; readonly before: MemberRecord[] }
+  | undefined {
+  const origin = origins.get(list)
+  if (origin === undefined) return undefined
+  const { base, changed } = origin
+  const pick = (records: readonly MemberRecord[]): MemberRecord[] => changed.map((row) => records[row] as MemberRecord)
+  return { base, now: pick(list), before: pick(base) }
+}
+
+/**
+ * Returns the ascending indexes at which two lists hold different record objects. If the lists share a base, only their
+ * changed rows are compared.
+ */
+export function differingIndexes(theirs: readonly MemberRecord[], ours: readonly MemberRecord[]): number[] {
+  if (theirs === ours) return []
+  const indexes = candidateIndexes(theirs, ours) ?? theirs.keys()
+  return [...indexes].filter((index) => theirs[index] !== ours[index])
+}
+
+/** Returns whether both lists share a base and have not changed any member's versions. */
+export function haveVersionsOfBase(a: readonly MemberRecord[], b: readonly MemberRecord[]): boolean {
+  return originOf(a).base === originOf(b).base && [a, b].every(keepsVersions)
+}
+
+function keepsVersions(list: readonly MemberRecord[]): boolean {
+  const { base, changed } = originOf(list)
+  return changed.every((row) => list[row]?.versions === base[row]?.versions)
+}
+
+function candidateIndexes(
+  theirs: readonly MemberRecord[],
+  ours: readonly MemberRecord[],
+): Iterable<number> | undefined {
+  const [a, b] = [originOf(theirs), originOf(ours)]
+  if (a.base !== b.base) return undefined
+  return [...new Set([...a.changed, ...b.changed])].sort((x, y) => x - y)
+}
+
+/** Returns the origin of a list. If none is recorded, the list itself is the base. */
+function originOf(list: readonly MemberRecord[]): {
+  readonly base: readonly MemberRecord[]
+  readonly changed: readonly Row[]
+} {
+  return origins.get(list) ?? { base: list, changed: [] }
+}

@@ -1,0 +1,84 @@
+import type { TimerId } from '../../core/env.ts'
+import { dynamicSuspicionMs } from './formulas.ts'
+
+/** A running suspicion: its confirmations and its deadline. */
+export class Suspicion {
+  /** The timer for the final notice or the deadline. */
+  timer: TimerId = 0
+  /** Whether the suspect has received its final notice. */
+  isNotified = false
+  /** The timer for the final refusal check, or 0. */
+  checkTimer: TimerId = 0
+  readonly #k: number
+  readonly #minMs: number
+  readonly #maxMs: number
+  readonly #startedAt: number
+  readonly #accuser: string
+  // The names needed with memberlist's default settings are stored inline. Large simulations hold millions of
+  // suspicions, and each array would add two cache misses.
+  #confirmations = 0
+  #firstConfirmer: string | undefined
+  #laterConfirmers: string[] | undefined
+  /** Members that reported a refused connection. Two are enough. */
+  #firstWitness: string | undefined
+  #secondWitness: string | undefined
+  #timeoutCapMs: number | undefined
+
+  /** @param k - The number of confirmations that reduces the timeout to `minMs`. */
+  constructor(accuser: string, startedAt: number, k: number, minMs: number, maxMs: number) {
+    this.#accuser = accuser
+    this.#startedAt = startedAt
+    this.#k = k
+    this.#minMs = minMs
+    this.#maxMs = maxMs
+  }
+
+  /** The number of further confirmations that would shorten the timeout. */
+  get missing(): number {
+    return this.#k - this.#confirmations
+  }
+
+  /** Whether further suspect messages can have no effect. */
+  get isSettled(): boolean {
+    return this.missing <= 0 && this.#secondWitness !== undefined
+  }
+
+  /** Counts an independent confirmation. Returns whether it was new and still needed. */
+  confirm(from: string): boolean {
+    if (this.missing <= 0 || from === this.#accuser || from === this.#firstConfirmer) return false
+    if (this.#laterConfirmers?.includes(from)) return false
+    this.#confirmations++
+    if (this.#firstConfirmer === undefined) this.#firstConfirmer = from
+    else if (this.missing > 0) (this.#laterConfirmers ??= []).push(from) // the last confirmer is never compared
+    return true
+  }
+
+  /** Records a member whose connection to the suspect was refused. Returns whether it was counted. */
+  addWitness(from: string): boolean {
+    if (this.#secondWitness !== undefined || from === this.#firstWitness) return false
+    if (this.#firstWitness === undefined) this.#firstWitness = from
+    else this.#secondWitness = from
+    return true
+  }
+
+  /** Returns whether `self` is a witness, along with a second one if there are other members. */
+  isWitnessed(self: string, others: number): boolean {
+    if (self === this.#secondWitness) return true
+    return self === this.#firstWitness && (this.#secondWitness !== undefined || others === 0)
+  }
+
+  /** Caps the total timeout once the process is known to have exited. */
+  capTimeout(totalMs: number): void {
+    this.#timeoutCapMs = totalMs
+  }
+
+  /** Returns the milliseconds until the deadline. 0 or less means that it has passed. */
+  remainingMs(now: number): number {
+    const total = dynamicSuspicionMs(this.#confirmations, this.#k, this.#minMs, this.#maxMs)
+    return Math.min(total, this.#timeoutCapMs ?? total) - this.elapsedMs(now)
+  }
+
+  elapsedMs(now: number): number {
+    return now - this.#startedAt
+  }
+}

@@ -1,0 +1,505 @@
+import type { Channel, Env, PeerId } from '../../core/env.ts'
+import type { LayerEvent, RuntimeEvent } from '../../core/event.ts'
+import type { Layer } from '../../core/layer.ts'
+import type { Message } from '../../core/message.ts'
+import type {
+  SuspicionSink,
+  Lane,
+  Membership,
+  MemberView,
+  RejectionCode,
+  TransportKind,
+  TransportStates,
+  AckPayloads,
+} from '../../core/ports.ts'
+import { Admission } from './admission.ts'
+import { adjustHealth, SwimContext, type SwimCounters, TIMER, emit } from './context.ts'
+import type { DetectionEvent } from './detection-events.ts'
+import { Gossiper } from './gossiper.ts'
+import { checkUpdate, isNameTooLong } from './limits.ts'
+import { RefusalEvidence } from './refusal-evidence.ts'
+import { SuspectNotifier } from './suspect-notifier.ts'
+import { MemberTable } from './member-table.ts'
+import { type Members, NO_ROW, type Row } from './members.ts'
+import {
+  type Alive,
+  type Dead,
+  type Ping,
+  type Suspect,
+  SWIM_TAGS,
+  type SwimMessage,
+  type Versions,
+} from './messages.ts'
+import type { SwimOptions } from './options.ts'
+import { TransportHealth } from './transport-health.ts'
+import { Prober } from './prober.ts'
+import { PushPullExchange, type StateProvider, type WaitingExchange } from './push-pull.ts'
+import { RollCall } from './roll-call.ts'
+import { StateRules } from './rules.ts'
+import { SERF_VERSIONS } from './versions.ts'
+
+const NO_META = new Uint8Array(0)
+const EPOCH = (): number => 0
+const BYTE_LENGTH = (meta: Uint8Array): number => meta.length
+/** A roll call starts after this many failed probes in a row, unless the cluster is so small that probes are as fast. */
+const ROLL_CALL = { failures: 2, minMembers: 5 } as const
+
+/** The identity and initial state of a SWIM node. */
+export interface SwimIdentity {
+  /** The node's name, unique in the cluster. */
+  readonly node: string
+  readonly meta?: Uint8Array
+  /** Default: those of a Serf member. */
+  readonly versions?: Versions
+  /** The initial member table. If it includes this node, the node does not announce itself. Default: empty. */
+  readonly members?: Members
+  /** Returns the milliseconds since the Unix epoch, with which the ceilings of counters rise. Default: always 0. */
+  readonly wallClock?: () => number
+  /** Returns how many bytes of a member's metadata count against the limit of 512. Default: all. */
+  readonly metaSize?: (meta: Uint8Array) => number
+  /**
+   * Returns the last known incarnation of the very process that an alive message describes, if it is no longer in the
+   * member table. Default: never known.
+   */
+  readonly formerIncarnation?: (alive: Alive) => number | undefined
+  /** Whether only a member itself can have made its record, whose incarnation may then rise by any step. Default: false. */
+  readonly areRecordsSigned?: boolean
+  /** Enables admission control. `secureRandom` returns a uint32 that other members cannot predict. Default: off. */
+  readonly admission?: { readonly secureRandom: () => number } | undefined
+}
+
+/**
+ * The SWIM membership protocol (Das, Gupta and Motivala, "SWIM: Scalable Weakly-consistent Infection-style Process
+ * Group Membership Protocol", DSN 2002) with Lifeguard, wire-compatible with HashiCorp's memberlist. See README.md for
+ * deviations.
+ *
+ * @example
+ * const swim = new Swim(env, swimOptions('lan'), { node: 'web-1' })
+ */
+export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckPayloads {
+  readonly #context: SwimContext
+  readonly #gossip: Gossiper
+  readonly #notifier: SuspectNotifier
+  readonly #rules: StateRules
+  readonly #prober: Prober
+  readonly #evidence: RefusalEvidence
+  readonly #exchange: PushPullExchange
+  readonly #admission: Admission | undefined
+  #rollCall: RollCall | undefined
+  #meta: Uint8Array
+  #left = false
+  #onProbedAlone: ((prober: PeerId) => void) | undefined
+  #onUnknownProber: ((prober: PeerId) => void) | undefined
+
+  constructor(env: Env, options: SwimOptions, identity: SwimIdentity) {
+    this.#meta = identity.meta ?? NO_META
+    this.#context = new SwimContext({
+      env,
+      options,
+      node: identity.node,
+      versions: identity.versions ?? SERF_VERSIONS,
+      wallClock: identity.wallClock ?? EPOCH,
+      metaSize: identity.metaSize ?? BYTE_LENGTH,
+      formerIncarnation: identity.formerIncarnation,
+      areRecordsSigned: identity.areRecordsSigned,
+      table: identity.members ?? new MemberTable(),
+      transports: new TransportHealth((peer, transport, isUp) => this.#onTransportChange(peer, transport, isUp)),
+    })
+    this.#gossip = new Gossiper(this.#context)
+    this.#notifier = new SuspectNotifier(this.#context, (to, message) => this.#gossip.sendTo(to, message))
+    this.#rules = new StateRules(
+      this.#context,
+      this.#gossip,
+      this.#notifier,
+      (row) => this.#prober.onSuspicion(row),
+      (row) => this.#evidence.onWitness(row),
+      (row) => this.#suspectIfExited(row, true),
+    )
+    this.#exchange = new PushPullExchange(this.#context, this.#rules)
+    this.#prober = new Prober(
+      this.#context,
+      this.#gossip,
+      (suspect) => this.#rules.accuse(suspect),
+      () => this.#removeDead(),
+    )
+    this.#evidence = new RefusalEvidence(this.#context, () => this.#prober.nextSequence(), {
+      accuse: (suspect) => this.#rules.accuse(suspect),
+      confirmExit: (row) => this.#rules.confirmExit(row),
+    })
+    this.#prober.randomSequence = identity.admission?.secureRandom
+    this.#admission = identity.admission && this.#createAdmission()
+    this.#context.admission = this.#admission
+  }
+
+  get node(): string {
+    return this.#context.node
+  }
+
+  get memberCount(): number {
+    return this.#context.table.size
+  }
+
+  get liveCount(): number {
+    return this.#context.table.live
+  }
+
+  /** Whether the first peer that this node met had declared it dead, or did not know it. Undefined until then. */
+  get wasAbsent(): boolean | undefined {
+    return this.#exchange.wasAbsent
+  }
+
+  get health(): number {
+    return this.#context.awareness.score
+  }
+
+  /** The number of queued broadcasts in all lanes. */
+  get queuedBroadcasts(): number {
+    return this.#gossip.queued
+  }
+
+  /** Returns the number of queued broadcasts in one lane. */
+  queuedIn(lane: Lane): number {
+    return this.#gossip.queuedIn(lane)
+  }
+
+  get counters(): Readonly<SwimCounters> {
+    return this.#context.counters
+  }
+
+  /** This node's own incarnation. */
+  get incarnation(): number {
+    return this.#context.table.incarnation(this.#context.selfRow)
+  }
+
+  start(): void {
+    this.#context.selfRow = this.#context.table.find(this.node)
+    if (this.#context.selfRow === NO_ROW) this.#rules.announceSelf(this.#meta)
+    else this.#context.table.shuffle(this.#context.random)
+    this.#prober.start()
+    this.#exchange.start()
+  }
+
+  find(node: string): MemberView | undefined {
+    const row = this.#context.table.find(node)
+    return row === NO_ROW ? undefined : this.#context.table.view(row)
+  }
+
+  /** Returns whether a live member has answered this node at its address. Without admission control, any name passes. */
+  isProven(node: string): boolean {
+    const { table } = this.#context
+    const row = table.find(node)
+    return this.#admission === undefined || (table.isLive(row) && this.#admission.isProven(row))
+  }
+
+  *members(): Iterable<MemberView> {
+    yield* this.#context.table.views()
+  }
+
+  /** Sets a listener that is called synchronously with the details of failure detection. */
+  onDetection(listener: (runtimeEvent: DetectionEvent) => void): void {
+    this.#context.onDetection = listener
+  }
+
+  /**
+   * Sets a listener for probes that arrive while this node knows no other member. The prober then takes this node for a
+   * previous instance with the same name.
+   */
+  onProbedAlone(listener: (prober: PeerId) => void): void {
+    this.#onProbedAlone = listener
+  }
+
+  onUnknownProber(listener: (prober: PeerId) => void): void {
+    this.#onUnknownProber = listener
+  }
+
+  /** Returns the channel to use for packets to a peer. */
+  channelTo(peer: PeerId): Extract<Channel, 'datagram' | 'connection'> {
+    return this.#context.transports.channelTo(peer)
+  }
+
+  /** Returns the known state of the transports to a peer. */
+  transportsTo(peer: PeerId): TransportStates {
+    return this.#context.transports.states(peer)
+  }
+
+  randomLive(): PeerId | undefined {
+    const { table } = this.#context
+    const [row] = this.#context.sample(1, (candidate) => table.isLive(candidate))
+    return row === undefined ? undefined : table.peer(row)
+  }
+
+  join(peer: PeerId): void {
+    this.#exchange.join(peer)
+  }
+
+  /** Exchanges state with a member now, because gossip to it has been lost. */
+  syncWith(peer: PeerId): void {
+    this.#exchange.syncWith(peer)
+  }
+
+  pull(peer: PeerId, shouldMerge: (members: readonly MemberView[]) => boolean): void {
+    this.#exchange.pull(peer, shouldMerge)
+  }
+
+  /** @param paddedBytes - The size of the datagram. Default: no padding. */
+  ping(peer: PeerId, onAck: () => void, paddedBytes?: number): void {
+    this.#prober.ping(peer, '', onAck, paddedBytes)
+  }
+
+  leave(timeoutMs: number): void {
+    if (this.#context.leaving) return
+    const alone = this.#context.table.live <= 1
+    this.#context.env.setTimer(alone ? 0 : timeoutMs, TIMER.leave, 0)
+    this.#rules.leave(() => this.#emitLeft())
+  }
+
+  setMeta(meta: Uint8Array): void {
+    this.#meta = meta
+    if (this.#context.selfRow !== NO_ROW) this.#rules.announceSelf(meta)
+  }
+
+  reject(from: PeerId, code: RejectionCode): void {
+    this.#exchange.reject(from, code)
+  }
+
+  wallClock(): number {
+    return this.#context.wallClock()
+  }
+
+  suspect(peer: PeerId): void {
+    const { table, selfRow, node: from } = this.#context
+    const row = table.findPeer(peer)
+    if (row === NO_ROW || row === selfRow || !table.isLive(row)) return
+    const [node, incarnation] = [table.node(row), table.incarnation(row)]
+    this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from })
+  }
+
+  /** Calls back if a member's address refuses a connection, which shows that its process has exited. */
+  checkExit(member: Pick<MemberView, 'node' | 'peer'>, onRefused: () => void): void {
+    this.#evidence.ping(member, onRefused, 32) // leaves room for the checks of suspects
+  }
+
+  /** Suspects a live member at once if its address refuses a connection, as its next probe would. */
+  suspectIfExited(peer: PeerId): void {
+    this.#suspectIfExited(this.#context.table.findPeer(peer), false)
+  }
+
+  reportActive(peer: PeerId): void {
+    const row = this.#context.table.findPeer(peer)
+    if (row !== NO_ROW) this.#notifier.onActive(row)
+  }
+
+  broadcast(message: Message, lane: Lane, onSent?: () => void): void {
+    this.#gossip.broadcast(message, lane, undefined, onSent)
+  }
+
+  sendToAll(message: Message, maxPeers: number): void {
+    this.#gossip.sendToAll(message, maxPeers)
+  }
+
+  sendTo(to: PeerId, message: Message): void {
+    this.#gossip.sendTo(to, message)
+  }
+
+  /** Call after a pause so long that the others may have forgotten members that this node still takes for alive. */
+  doubtMembers(): void {
+    this.#admission?.forgetProofs()
+  }
+
+  /** Adds a member, unless it is known, without gossiping it. For simulated clusters in which all nodes do the same. */
+  introduce(member: Alive): void {
+    this.#rules.introduce(member)
+  }
+
+  /** Limits each lane to its `keep` highest-priority messages. */
+  pruneBroadcasts(keep: number): void {
+    this.#gossip.prune(keep)
+  }
+
+  provideState(provider: StateProvider): void {
+    this.#exchange.provideState(provider)
+  }
+
+  /** Lets push-pulls carry whether their senders are still waiting for a cluster. */
+  exchangeWaiting(waiting: WaitingExchange): void {
+    this.#exchange.waiting = waiting
+  }
+
+  /** While `isNeeded` returns true, a join reads the peer's table first, so that a refusal leaves no trace there. */
+  askBeforeJoining(isNeeded: () => boolean): void {
+    this.#exchange.asksFirst = isNeeded
+  }
+
+  provideAckPayload(provider: () => Uint8Array): void {
+    this.#prober.provideAckPayload(provider)
+  }
+
+  onMessage(from: PeerId, message: SwimMessage): void {
+    this.#rollCall?.onTraffic(from)
+    switch (message.tag) {
+      case SWIM_TAGS.suspect:
+      case SWIM_TAGS.dead:
+        if (!this.#context.table.hasSeen(message) || this.#context.onDetection) this.#onAccusation(from, message)
+        return
+      case SWIM_TAGS.alive:
+        if (this.#isWithinLimits(from, message)) this.#rules.onAlive(message, from)
+        this.#notifier.reportLeave(from, message)
+        return this.#gossip.wake() // a new member may be able to receive queued broadcasts
+      case SWIM_TAGS.ping:
+        this.#notifier.onPing(from, message)
+        this.#checkProber(from, message)
+        return this.#prober.onPing(from, message)
+      case SWIM_TAGS.ack:
+        this.#prober.failuresInARow = 0 // a late ack means that this node or the network is slow, not that members are gone
+        this.#rollCall?.onAck(message.sequence)
+        this.#admission?.onAck(message.sequence)
+        return this.#prober.onAck(from, message)
+      case SWIM_TAGS.indirectPing:
+        if (isNameTooLong(message.node) || isNameTooLong(message.sourceNode ?? ''))
+          return this.reject(from, 'ERR_TOO_LARGE')
+        return this.#prober.onIndirectPing(from, message)
+      case SWIM_TAGS.nack:
+        return this.#prober.onNack(message)
+      case SWIM_TAGS.streamPing:
+        return this.#prober.onStreamPing(from, message)
+      case SWIM_TAGS.streamAck:
+        this.#rollCall?.onAck(message.sequence)
+        this.#admission?.onAck(message.sequence)
+        this.#evidence.onStreamAck(message)
+        return this.#prober.onStreamAck(message)
+      case SWIM_TAGS.pushPull:
+        return this.#exchange.onPushPull(from, message)
+      case SWIM_TAGS.pushPullReply:
+        return this.#exchange.onReply(from, message)
+      case SWIM_TAGS.refusal:
+        return this.#exchange.onRefusal(from, message)
+      case SWIM_TAGS.userData:
+        return emit(this.#context, { type: 'user-data', from, payload: message.payload })
+      case SWIM_TAGS.foreignState:
+        return
+    }
+  }
+
+  onTimer(kind: number, key: number): void {
+    if (kind === TIMER.probeTick && !this.#context.leaving) this.#admission?.onPeriod()
+    if (kind === TIMER.gossip) this.#gossip.onTimer()
+    else if (kind === TIMER.pushPull) this.#exchange.onTimer()
+    else if (kind === TIMER.suspicion) this.#rules.onSuspicionTimer(key)
+    else if (kind === TIMER.leave) this.#emitLeft()
+    else if (kind === TIMER.finalCheck) this.#finalCheck(key)
+    else if (kind === TIMER.reclaim) this.#rules.onReclaimTimer(key)
+    else this.#prober.onTimer(kind, key)
+    if (kind === TIMER.probeTick) this.#advanceRollCall()
+  }
+
+  onEvent(event: LayerEvent): void {
+    const runtimeEvent = event as RuntimeEvent
+    if (runtimeEvent.type === 'lag') this.#onLag(runtimeEvent.ms)
+    else if (runtimeEvent.type === 'connection')
+      this.#context.transports.setInboundConnection(runtimeEvent.peer, runtimeEvent.isOpen)
+    if (runtimeEvent.type !== 'undeliverable') return
+    this.#exchange.onUndeliverable(runtimeEvent)
+    this.#prober.onUndeliverable(runtimeEvent)
+    this.#evidence.onUndeliverable(runtimeEvent)
+  }
+
+  /** @param hasSuccessor - A claim to the name stands in for the second witness, which may never come after a leave. */
+  #suspectIfExited(row: Row, hasSuccessor: boolean): void {
+    const { table, selfRow, node: from, options } = this.#context
+    if (row === NO_ROW || row === selfRow || !table.isLive(row) || !options.refusalEvidence) return
+    const { node, peer, incarnation } = table.view(row)
+    this.checkExit({ node, peer }, () => {
+      if (table.find(node) !== row || table.peer(row) !== peer || table.incarnation(row) !== incarnation) return
+      this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from, refused: true })
+      if (hasSuccessor) this.#rules.confirmExit(row)
+    })
+  }
+
+  #createAdmission(): Admission {
+    const { table, node: from } = this.#context
+    return new Admission(this.#context, {
+      nextSequence: () => this.#prober.nextSequence(),
+      add: (alive) => this.#rules.onAlive(alive),
+      evict: (row) =>
+        this.#rules.onDead(
+          { tag: SWIM_TAGS.dead, incarnation: table.incarnation(row), node: table.node(row), from },
+          row,
+          false,
+        ),
+      stopGossip: (node) => this.#gossip.cancel(node),
+    })
+  }
+
+  #isWithinLimits(from: PeerId, message: Alive | Suspect | Dead): boolean {
+    const code = checkUpdate(this.#context, message, false)
+    if (code !== undefined) this.reject(from, code)
+    return code === undefined
+  }
+
+  #onAccusation(from: PeerId, message: Suspect | Dead): void {
+    if (!this.#isWithinLimits(from, message)) return
+    const { table, selfRow } = this.#context
+    const row = table.find(message.node)
+    if (row !== selfRow) table.markSeen(message) // accusations against this node always get a reply
+    if (message.tag === SWIM_TAGS.suspect) this.#rules.onSuspect(message, row)
+    else this.#rules.onDead(message, row)
+    if (row !== NO_ROW && row === selfRow) this.#notifier.reply(from)
+  }
+
+  #checkProber(from: PeerId, { node, source = from, sourceNode }: Ping): void {
+    const { table } = this.#context
+    if (node !== this.node) return
+    if (table.size === 1) this.#onProbedAlone?.(source)
+    else if (this.#onUnknownProber && sourceNode && table.find(sourceNode) === NO_ROW) this.#onUnknownProber(source)
+  }
+
+  /**
+   * Raises the health score after a local pause, since any missed acks were this node's fault. After a pause that was long
+   * enough to be declared dead, pings a few members, which then report that to this node.
+   */
+  #onLag(ms: number): void {
+    const { options, table } = this.#context
+    if (options.notifySuspects && ms >= options.suspicionMult * options.probeIntervalMs) {
+      for (const row of this.#context.sample(options.gossipNodes, (other) => table.isLive(other)))
+        this.#prober.ping(table.peer(row), table.node(row), () => {})
+    }
+    if (ms >= options.probeTimeoutMs / 2) adjustHealth(this.#context, 1 + Math.floor(ms / options.probeIntervalMs))
+  }
+
+  #advanceRollCall(): void {
+    const { options, table, live, leaving } = this.#context
+    if (this.#prober.failuresInARow >= ROLL_CALL.failures && options.rollCall && live >= ROLL_CALL.minMembers)
+      this.#rollCall ??= new RollCall(this.#context, () => this.#prober.nextSequence())
+    const verdicts = leaving ? undefined : this.#rollCall?.onPeriod()
+    if (verdicts === undefined) return
+    this.#rollCall = undefined
+    this.#prober.failuresInARow = 0
+    for (const verdict of verdicts) this.#rules.onDead(verdict, table.find(verdict.node), false)
+    // If this node is the one that was cut off, its records would make every member refute when it returns.
+    if (verdicts.length > 0 && table.live === 1) table.removeWhere(() => true)
+  }
+
+  #finalCheck(row: Row): void {
+    if (this.#context.table.suspicion(row) !== undefined) this.#evidence.check(row, true)
+  }
+
+  #removeDead(): void {
+    const { table, env, options, selfRow, transports } = this.#context
+    table.removeWhere((row) => row !== selfRow && env.now() - table.changedAt(row) > options.gossipToTheDeadMs)
+    const peers = new Set<PeerId>()
+    for (const row of table.rows()) peers.add(table.peer(row))
+    transports.keepOnly(peers)
+  }
+
+  #onTransportChange(peer: PeerId, transport: TransportKind, isUp: boolean): void {
+    const { table } = this.#context
+    const row = table.findPeer(peer)
+    if (row !== NO_ROW) emit(this.#context, { type: 'transport', member: table.view(row), transport, isUp })
+  }
+
+  #emitLeft(): void {
+    if (this.#left) return
+    this.#left = true
+    emit(this.#context, { type: 'left' })
+  }
+}

@@ -1,0 +1,120 @@
+import type { Channel, PeerId } from '../../core/env.ts'
+import type { TransportKind, TransportState, TransportStates } from '../../core/ports.ts'
+
+/** This many consecutive misses are unlikely to be random, even at 10% packet loss. */
+const MAX_CONSECUTIVE_MISSES = 3
+
+/**
+ * Tracks whether datagrams and streams reach each peer. Firewalls often block only one: blocked datagrams make a member
+ * look dead to part of the cluster, and blocked streams break joins and repairs while probes succeed. While only
+ * datagrams are blocked, packets are sent over a TCP connection.
+ */
+export class TransportHealth {
+  /** One bit field per peer (see the constants below), to stay compact in large clusters. */
+  readonly #flags = new Map<PeerId, number>()
+  /** Skips the per-peer lookup until a transport has failed or a peer has opened a connection. */
+  #mayNeedConnections = false
+  readonly #onChange: (peer: PeerId, transport: TransportKind, isUp: boolean) => void
+
+  /** @param onChange - Called when a transport goes down or recovers. */
+  constructor(onChange: (peer: PeerId, transport: TransportKind, isUp: boolean) => void) {
+    this.#onChange = onChange
+  }
+
+  /** Returns the channel to use for packets to a peer. */
+  channelTo(peer: PeerId): Extract<Channel, 'datagram' | 'connection'> {
+    if (!this.#mayNeedConnections) return 'datagram'
+    const flags = this.#flagsOf(peer)
+    const isNeeded = stateOf(flags, 'datagram') === 'down' && (flags & CONNECTION_UNSUPPORTED) === 0
+    return isNeeded || (flags & INBOUND_CONNECTION) !== 0 ? 'connection' : 'datagram'
+  }
+
+  states(peer: PeerId): TransportStates {
+    const flags = this.#flagsOf(peer)
+    return { datagram: stateOf(flags, 'datagram'), stream: stateOf(flags, 'stream') }
+  }
+
+  /** Records that a transport to a peer worked or failed. */
+  observe(peer: PeerId, transport: TransportKind, isUp: boolean): void {
+    const flags = this.#flagsOf(peer)
+    const before = stateOf(flags, transport)
+    if (!isUp) this.#mayNeedConnections = true
+    const after = isUp ? 'up' : 'down'
+    const updated = withState(isUp ? flags & ~failureFlags(transport) : flags, transport, after)
+    if (updated !== flags) this.#flags.set(peer, updated)
+    if (before !== after && (before !== 'unknown' || !isUp)) this.#onChange(peer, transport, isUp)
+    if (isUp && (updated & STREAM_FAILED) !== 0) this.observe(peer, 'stream', false)
+  }
+
+  /** Records a direct probe that failed although an indirect one succeeded. */
+  onDatagramMiss(peer: PeerId): void {
+    const flags = this.#flagsOf(peer)
+    const missed = Math.min((flags >>> MISSED_SHIFT) + 1, MAX_CONSECUTIVE_MISSES)
+    this.#flags.set(peer, (flags & ~MISSED) | (missed << MISSED_SHIFT))
+    if (missed === MAX_CONSECUTIVE_MISSES && stateOf(flags, 'stream') !== 'down') this.observe(peer, 'datagram', false)
+  }
+
+  /** Records a failed stream. The transport counts as down only if the peer then answers a datagram. */
+  onStreamFailure(peer: PeerId): void {
+    this.#flags.set(peer, this.#flagsOf(peer) | STREAM_FAILED)
+  }
+
+  /** Discards earlier stream failures after an alive message, since the peer may have been down at the time. */
+  clearStreamFailure(peer: PeerId): void {
+    const flags = this.#flagsOf(peer)
+    if ((flags & STREAM_FAILED) !== 0) this.#flags.set(peer, flags & ~STREAM_FAILED)
+  }
+
+  /** Records that a peer opened or closed a connection to this node. */
+  setInboundConnection(peer: PeerId, isOpen: boolean): void {
+    const flags = this.#flagsOf(peer)
+    this.#mayNeedConnections ||= isOpen
+    if (isOpen) this.#flags.set(peer, flags | INBOUND_CONNECTION)
+    else if ((flags & INBOUND_CONNECTION) !== 0) this.#flags.set(peer, flags & ~INBOUND_CONNECTION)
+  }
+
+  /** Records that a peer does not support packet connections. */
+  onConnectionUnsupported(peer: PeerId): void {
+    this.#flags.set(peer, this.#flagsOf(peer) | CONNECTION_UNSUPPORTED)
+  }
+
+  /** Drops the state of all other peers, except those with an open connection, which may become members. */
+  keepOnly(peers: ReadonlySet<PeerId>): void {
+    for (const [peer, flags] of this.#flags) {
+      if ((flags & INBOUND_CONNECTION) === 0 && !peers.has(peer)) this.#flags.delete(peer)
+    }
+  }
+
+  #flagsOf(peer: PeerId): number {
+    return this.#flags.get(peer) ?? 0
+  }
+}
+
+/** Transport states by code. Each transport uses two bits. */
+const STATES: readonly TransportState[] = ['unknown', 'up', 'down']
+/** The peer does not support packet connections. */
+const CONNECTION_UNSUPPORTED = 1 << 4
+/** A stream has failed since the last successful one. */
+const STREAM_FAILED = 1 << 5
+/** The peer has opened a connection to this node in place of datagrams, and no datagram probe has succeeded since. */
+const INBOUND_CONNECTION = 1 << 6
+/** The highest bits count consecutive missed datagrams. */
+const MISSED_SHIFT = 7
+const MISSED = -1 << MISSED_SHIFT
+
+/** Returns the flags to clear when a transport is seen to work. */
+function failureFlags(transport: TransportKind): number {
+  return transport === 'datagram' ? CONNECTION_UNSUPPORTED | INBOUND_CONNECTION | MISSED : STREAM_FAILED
+}
+
+function shiftOf(transport: TransportKind): number {
+  return transport === 'datagram' ? 0 : 2
+}
+
+function stateOf(flags: number, transport: TransportKind): TransportState {
+  return STATES[(flags >>> shiftOf(transport)) & 3] as TransportState
+}
+
+function withState(flags: number, transport: TransportKind, state: TransportState): number {
+  return (flags & ~(3 << shiftOf(transport))) | (STATES.indexOf(state) << shiftOf(transport))
+}

@@ -1,0 +1,49 @@
+import { errorMessage } from '../base/errors.ts'
+import type { PeerId } from '../core/env.ts'
+import type { Member } from '../node/api.ts'
+import type { PluginContext, ProtocolPeers } from '../node/plugin.ts'
+
+/** A plugin's context, whatever its statistics are. */
+export type Context = Omit<PluginContext, 'stats'>
+
+/**
+ * Calls a function that the application supplied. If it throws, emits a warning and returns the fallback. If it returns
+ * a promise that rejects, emits the warning then.
+ */
+export function guarded<T>(context: Context, option: string, fallback: T, callback: () => T): T {
+  try {
+    const result = callback()
+    if (result instanceof Promise) result.catch((error: unknown) => warnOfCallback(context, option, error))
+    return result
+  } catch (error) {
+    warnOfCallback(context, option, error)
+    return fallback
+  }
+}
+
+/** Emits the warning for a function of the application that failed. */
+export function warnOfCallback(context: Context, option: string, error: unknown): void {
+  context.warn({ code: 'ERR_CALLBACK', message: `the ${option} function failed: ${errorMessage(error)}` })
+}
+
+/** Returns the name of a peer, or its address if it is no longer a member. */
+export function nameOf({ membership }: Context, peer: PeerId): string {
+  return membership.nameOf(peer) ?? membership.addressOf(peer)
+}
+
+/** Calls a listener when the first live member with another version of a protocol joins, and when the last one is gone. */
+export function watchIncompatible({ membership }: Context, peers: ProtocolPeers, listener: () => void): void {
+  let isMixed = false
+  for (const type of ['member-joined', 'member-updated', 'member-gone'] as const)
+    membership.swim.on(type, () => {
+      if (isMixed === peers.incompatible.length > 0) return
+      isMixed = !isMixed
+      listener()
+    })
+}
+
+/** Returns the member that has a peer id. */
+export function memberOf(context: Context, peer: PeerId): Member | undefined {
+  const name = context.membership.nameOf(peer)
+  return name === undefined ? undefined : context.node.member(name)
+}

@@ -1,0 +1,59 @@
+import { fileError } from '../host/file-error.ts'
+import type { Plugin } from '../node/plugin.ts'
+import type { Finding } from '../transport/ports.ts'
+
+/** The delay before a retry. It doubles after each failure. */
+const MIN_RETRY_MS = 500
+const MAX_RETRY_MS = 4000
+const MAX_FAULTS = 1024
+const ADVICE = 'Free up space or repair the disk. The node keeps trying, and needs no restart'
+
+/** Reports failed writes as findings, for as long as the disk keeps failing. */
+export interface DiskMonitor {
+  /**
+   * Records that a write to `path` has failed. Errors other than `ERR_DISK_FULL` and `ERR_FILE` are ignored.
+   * @param retry - Is called until it resolves. Default: writes and removes a small file next to `path`.
+   */
+  report(subject: string, path: string, error: unknown, retry?: () => Promise<unknown>): void
+  /** Ends the finding and the retries for a path that is no longer in use. */
+  clear(path: string): void
+}
+
+/** Provides a node's {@link DiskMonitor}. */
+export function diskMonitor(): Plugin<DiskMonitor> {
+  return {
+    name: 'disk-monitor',
+    isInternal: true,
+    setup(context) {
+      const { host, node } = context
+      const faults = new Map<string, Finding>()
+      const probe = async (path: string): Promise<void> => {
+        const file = await host.files.open(path, 'w')
+        const written = file.write(new Uint8Array(1)).then(() => file.sync())
+        await written.finally(() => file.close()).finally(() => host.files.remove(path))
+      }
+      context.diagnose(() => [...faults.values()])
+      return {
+        clear: (path) => void faults.delete(path),
+        report(subject, path, error, retry) {
+          const { code, message } = fileError(error, path)
+          const isFull = retry === undefined && faults.size >= MAX_FAULTS
+          if ((code !== 'ERR_DISK_FULL' && code !== 'ERR_FILE') || isFull) return
+          const finding = { code, message: `${subject} cannot be written: ${message}`, advice: ADVICE }
+          if (retry === undefined && faults.has(path)) return
+          faults.set(path, finding)
+          const end = (): void => void (faults.get(path) === finding && faults.delete(path))
+          const retryLater = (delayMs: number): void =>
+            void host.schedule(delayMs, () => {
+              if (node.isClosed || faults.get(path) !== finding) return
+              ;(retry?.() ?? probe(`${path}.probe`)).then(end, (again: unknown) => {
+                if (fileError(again, path).code === 'ERR_NO_SUCH_FILE' && retry === undefined) end()
+                else retryLater(Math.min(2 * delayMs, MAX_RETRY_MS))
+              })
+            })
+          retryLater(MIN_RETRY_MS)
+        },
+      }
+    },
+  }
+}

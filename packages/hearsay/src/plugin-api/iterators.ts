@@ -1,0 +1,36 @@
+import { BoundedStream, type BoundedStreamOptions, STREAM_OPTION_TYPES } from '../node/bounded-stream.ts'
+import { checkOptionTypes } from '../node/option-types.ts'
+import type { Context } from './context.ts'
+
+/** The async iterators over one source. */
+export class Iterators<T> {
+  readonly #context: Context | undefined
+  readonly #streams = new Set<BoundedStream<T>>()
+  #isEnded = false
+
+  /** @param context - If given, items that overflow a buffer are counted in `stats().dropped`. */
+  constructor(context?: Context) {
+    this.#context = context
+  }
+
+  open(options: BoundedStreamOptions = {}): AsyncIterableIterator<T> {
+    checkOptionTypes(options, STREAM_OPTION_TYPES)
+    const stream = new BoundedStream<T>(options, (ended) => this.#streams.delete(ended))
+    if (this.#isEnded) stream.end()
+    else if (!stream.isEnded) this.#streams.add(stream)
+    return stream
+  }
+
+  push(item: T): void {
+    for (const stream of this.#streams) {
+      const { length } = stream
+      stream.push(item)
+      if (length > 0 && stream.length === length) this.#context?.countDrop('ERR_SLOW_CONSUMER')
+    }
+  }
+
+  end(): void {
+    this.#isEnded = true
+    for (const stream of this.#streams) stream.end()
+  }
+}

@@ -1,0 +1,70 @@
+import { parseAddress } from '../base/address.ts'
+import { HearsayError, type HearsayErrorCode } from '../base/errors.ts'
+import { decodeUtf8, encodeUtf8 } from '../base/utf8.ts'
+import { assertRegularFile, fileError } from '../host/file-error.ts'
+import type { FileSystem } from '../host/file-system.ts'
+import type { PluginContext } from '../node/plugin.ts'
+import { type DiskMonitor, diskMonitor } from './disk-monitor.ts'
+
+/** A node that writes a file. Replicas on one host may share the file, so each has its own temporary file. */
+export interface FileWriter {
+  readonly files: FileSystem
+  readonly port: number
+  readonly disk?: DiskMonitor
+}
+
+/** The size limit of a file, and the error for a larger one. */
+export interface FileLimit {
+  readonly maxBytes: number
+  readonly code: HearsayErrorCode
+  readonly kind: string
+}
+
+/** Enough for 100,000 names or 50,000 revocations, while a wrong path cannot exhaust memory. */
+const DEFAULT_LIMIT: FileLimit = { maxBytes: 16 << 20, code: 'ERR_FILE', kind: 'this kind of file' }
+
+/** Returns a node's {@link FileWriter}. */
+export function fileWriter(context: Pick<PluginContext, 'host' | 'node' | 'use'>): FileWriter {
+  const { host, node } = context
+  return { files: host.files, port: parseAddress(node.address).port, disk: context.use(diskMonitor()) }
+}
+
+/**
+ * Returns a file's value, `missing` if it does not exist, and `undefined` if it is not JSON. The
+ * parser's message could quote secrets.
+ * @throws {HearsayError} `ERR_FILE`
+ */
+export function readJson(files: FileSystem, path: string, missing: unknown, limit: FileLimit = DEFAULT_LIMIT): unknown {
+  try {
+    const status = files.statSync(path)
+    assertRegularFile(status, path)
+    if (status === undefined) return missing
+    if (status.size > limit.maxBytes)
+      throw new HearsayError(limit.code, `${path} is ${status.size} bytes, too large for ${limit.kind}`)
+    return JSON.parse(decodeUtf8(files.readFileSync(path)))
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined
+    throw fileError(error, path)
+  }
+}
+
+/** Atomically writes a file that only its owner can read. */
+export async function writeSecretJson({ files, port, disk }: FileWriter, path: string, value: unknown): Promise<void> {
+  const tempPath = `${path}.${port}.new`
+  try {
+    await files.remove(tempPath) // a leftover from a previous run may have a different mode
+    const file = await files.open(tempPath, 'wx')
+    try {
+      await file.write(encodeUtf8(`${JSON.stringify(value, undefined, 2)}\n`))
+      await file.sync()
+    } finally {
+      await file.close()
+    }
+    await files.rename(tempPath, path)
+    await files.syncFolderOf(path)
+  } catch (error) {
+    await files.remove(tempPath).catch(() => {}) // report the original error instead
+    disk?.report('a file', path, error)
+    throw fileError(error, path)
+  }
+}

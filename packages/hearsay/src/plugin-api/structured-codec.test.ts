@@ -1,0 +1,158 @@
+import { runInNewContext } from 'node:vm'
+import fc from 'fast-check'
+import { describe, expect, expectTypeOf, it } from 'vitest'
+import { DecodeError } from '../base/encoding/decode-error.ts'
+import { virtualNetwork } from '../testing/index.ts'
+import { decodeStructured, encodeStructured } from './structured-codec.ts'
+
+const roundTrip = (value: unknown): unknown => decodeStructured(encodeStructured(value))
+const nested = (depth: number): unknown => (depth === 0 ? 0 : [nested(depth - 1)])
+
+const text = fc.oneof(fc.string({ unit: 'binary' }), fc.string({ unit: 'binary', minLength: 60, maxLength: 200 }))
+const { value: values } = fc.letrec((tie) => ({
+  value: fc.oneof(
+    { depthSize: 'small' },
+    fc.oneof(
+      fc.constantFrom(undefined, null, true, false, -0, 2 ** 53 - 1, 2 ** 53),
+      fc.double(),
+      fc.maxSafeInteger(),
+      fc.bigInt(),
+      fc.date(),
+      fc.uint8Array(),
+      text,
+    ),
+    fc.array(tie('value'), { maxLength: 4 }),
+    fc.dictionary(text, tie('value'), { maxKeys: 4, noNullPrototype: true }),
+    fc.array(tie('value'), { maxLength: 4 }).map((items) => new Set(items)),
+    fc.array(fc.tuple(tie('value'), tie('value')), { maxLength: 4 }).map((entries) => new Map(entries)),
+  ),
+}))
+
+describe('the structured codec', () => {
+  it('returns an equal value', () => {
+    fc.assert(
+      fc.property(values, (value) => {
+        expect(roundTrip(value)).toStrictEqual(value)
+      }),
+      { numRuns: 1000 },
+    )
+  })
+
+  it.each([
+    ['a byte order mark', ['\ufeffa', '\ufeff'.repeat(100)]],
+    ['arrays as the keys and values of a Map', new Map([[[1, [2]], [[3]]]])],
+    ['64 levels of nesting', nested(64)],
+    ['the longest bigint', 10n ** 1023n],
+  ])('keeps %s', (_, value) => expect(roundTrip(value)).toStrictEqual(value))
+
+  it('keeps "__proto__" as an ordinary key', () => {
+    const decoded = roundTrip(JSON.parse('{ "__proto__": { "isAdmin": true } }')) as object
+    expect(Object.getPrototypeOf(decoded)).toBe(Object.prototype)
+    expect(Object.keys(decoded)).toEqual(['__proto__'])
+  })
+
+  it('accepts the values of another realm, Buffers and objects without a prototype', () => {
+    const source = '({ a: [new Date(1), new Map([[1, 2]]), new Set([3]), new Uint8Array([4])] })'
+    const expected = { a: [new Date(1), new Map([[1, 2]]), new Set([3]), Uint8Array.of(4)] }
+    expect(roundTrip(runInNewContext(source))).toStrictEqual(expected)
+    expect(roundTrip([Buffer.of(1), Object.create(null)])).toStrictEqual([Uint8Array.of(1), {}])
+  })
+
+  it('returns bytes that are a plain copy, even if the input is a Buffer', () => {
+    const input = Buffer.from(encodeStructured(Uint8Array.of(1, 2)))
+    const decoded = decodeStructured(input)
+    input.fill(0)
+    expect(decoded).toStrictEqual(Uint8Array.of(1, 2))
+  })
+
+  it.each([
+    '() => {}',
+    'Symbol()',
+    'new (class Order {})()',
+    'Object.create({ inherited: 1 })',
+    'new Error()',
+    '/a/',
+    'Promise.resolve()',
+    'new Float32Array(1)',
+    'new ArrayBuffer(1)',
+    'new Number(1)',
+    'new (class List extends Array {})()',
+    'new (class Index extends Map {})()',
+    'new (class Set extends globalThis.Set {})()',
+    'new (class Date extends globalThis.Date {})()',
+    'new (class Map { *[Symbol.iterator]() {} })()',
+    'new (class Date {})()',
+    'Object.create(Map.prototype)',
+    '[1, , 2]',
+    'new Array(1e7)',
+    '"\\ud800"',
+    '"\\ud800".padEnd(1000)',
+    '({ "\\udc00": 1 })',
+    '10n ** 1024n',
+    'const a = {}; a.left = a.right = a',
+    'Array.from({ length: 65 }).reduce((inner) => [inner], 0)',
+  ])('rejects %s', (source) => {
+    const value: unknown = runInNewContext(source)
+    expect(() => encodeStructured(value)).toThrow(expect.objectContaining({ code: 'ERR_NOT_PLAIN' }))
+  })
+
+  it.each([
+    ['no bytes', []],
+    ['an unknown type', [14]],
+    ['trailing bytes', [1, 1]],
+    ['a length beyond the input', [8, 0xff, 0xff, 0xff, 0xff, 0x0f]],
+    ['a Map key without a value', [12, 1, 1]],
+    ['invalid UTF-8', [6, 1, 0xff]],
+    ['invalid UTF-8 in a long string', [6, 100, ...Array.from({ length: 100 }, () => 0xff)]],
+    ['a bigint that is not a number', [11, 1, 0x78]],
+    ['endless nesting', Array.from({ length: 100_000 }, (_, i) => (i % 2 === 0 ? 8 : 1))],
+  ])('does not decode %s', (_, bytes) => {
+    expect(() => decodeStructured(Uint8Array.from(bytes))).toThrow(DecodeError)
+  })
+
+  it('decodes damaged bytes to a value that it can encode, or throws a DecodeError', () => {
+    const edits = fc.array(fc.tuple(fc.nat(), fc.oneof(fc.nat(14), fc.nat(255))), { minLength: 1, maxLength: 3 })
+    const property = fc.property(values, edits, (value, changes) => {
+      const bytes = encodeStructured(value)
+      for (const [at, byte] of changes) bytes[at % bytes.length] = byte
+      try {
+        encodeStructured(decodeStructured(bytes))
+      } catch (error) {
+        expect(error).toBeInstanceOf(DecodeError)
+      }
+    })
+    fc.assert(property, { numRuns: 1500 })
+  })
+
+  it.each([
+    ['a long string', 'gossip '.repeat(150_000)],
+    ['many records', Array.from({ length: 5000 }, (_, id) => ({ id, name: `user ${id}`, score: id / 7, tags: ['a'] }))],
+  ])('needs at most 25 times the CPU time of JSON for %s', (_, value) => {
+    const cost = (action: () => unknown): number => {
+      const samples = Array.from({ length: 8 }, () => {
+        const before = process.cpuUsage()
+        for (let i = 0; i < 3; i++) action()
+        const { user, system } = process.cpuUsage(before)
+        return user + system
+      })
+      return Math.min(...samples)
+    }
+    const json = cost(() => JSON.parse(Buffer.from(JSON.stringify(value)).toString()))
+    expect(cost(() => roundTrip(value)) / json).toBeLessThan(25)
+  })
+
+  it('is a codec of topics and stores', async () => {
+    const net = virtualNetwork()
+    const [a, b] = [await net.createNode({ name: 'a' }), await net.createNode({ name: 'b', join: 'a' })]
+    const options = { codec: 'structured' } as const
+    const messages = b.topic<Date>('dates', options).messages()
+    const [writer, reader] = [await a.store<Date>('dates', options), await b.store<Date>('dates', options)]
+    await net.settle(Promise.all([a.topic<Date>('dates', options).publish(new Date(1)), writer.set('k', new Date(2))]))
+    await net.until(() => reader.get('k') !== undefined)
+    expectTypeOf(reader.get('k')?.value).toEqualTypeOf<Date | undefined>()
+    expect(reader.get('k')?.value).toStrictEqual(new Date(2))
+    expect((await net.settle(messages.next())).value.value).toStrictEqual(new Date(1))
+    await expect(a.topic('dates', options).publish(/a/)).rejects.toMatchObject({ code: 'ERR_NOT_PLAIN' })
+    await expect(writer.set('k', /a/ as never)).rejects.toMatchObject({ code: 'ERR_NOT_PLAIN' })
+  })
+})

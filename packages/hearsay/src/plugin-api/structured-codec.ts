@@ -1,0 +1,166 @@
+import { isUint8Array } from '../base/bytes.ts'
+import { HearsayError } from '../base/errors.ts'
+import { hasLoneSurrogate } from '../base/utf8.ts'
+import { ByteReader } from '../base/encoding/byte-reader.ts'
+import { ByteWriter } from '../base/encoding/byte-writer.ts'
+import { isPlainObject } from '../base/encoding/plain-value.ts'
+
+const MAX_NESTING = 64
+/** Parsing a longer bigint would block the event loop. */
+const MAX_BIGINT_DIGITS = 1024
+/** From this length on, the native encoder is faster, although it allocates. */
+const NATIVE_TEXT_LENGTH = 128
+
+const encoder = new TextEncoder()
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+
+/** The first byte of a value is one of these, or an index into `CONSTANTS`. */
+const TYPES = { integer: 4, double: 5, text: 6, bytes: 7, array: 8, object: 9, date: 10, bigint: 11, map: 12, set: 13 }
+const CONSTANTS: readonly unknown[] = [undefined, null, false, true]
+
+/**
+ * Encodes a value so that {@link decodeStructured} returns an equal one. Unlike JSON and `structuredClone`, it throws
+ * instead of changing a value that it cannot represent.
+ *
+ * @throws {HearsayError} `ERR_NOT_PLAIN`
+ */
+export function encodeStructured(value: unknown): Uint8Array {
+  const writer = new ByteWriter()
+  write(value, writer, 0)
+  return writer.toBytes()
+}
+
+/** Decodes the result of {@link encodeStructured}. @throws {DecodeError} */
+export function decodeStructured(bytes: Uint8Array): unknown {
+  const reader = new ByteReader(bytes)
+  const value = read(reader, 0)
+  reader.end()
+  return value
+}
+
+function write(value: unknown, into: ByteWriter, nesting: number): void {
+  if (nesting > MAX_NESTING) throw unsupported(`a value that is circular or nested over ${MAX_NESTING} levels deep`)
+  if (typeof value === 'string') {
+    into.byte(TYPES.text)
+    writeText(value, into)
+  } else if (typeof value === 'number') {
+    const isInteger = Number.isSafeInteger(value) && (value > 0 || Object.is(value, 0))
+    into.byte(isInteger ? TYPES.integer : TYPES.double)
+    if (isInteger) into.integer(value)
+    else into.double(value)
+  } else if (typeof value === 'bigint') {
+    if (String(value).length > MAX_BIGINT_DIGITS) throw unsupported(`a bigint of over ${MAX_BIGINT_DIGITS} digits`)
+    into.byte(TYPES.bigint)
+    into.text(String(value))
+  } else if (CONSTANTS.includes(value)) into.byte(CONSTANTS.indexOf(value))
+  else if (typeof value === 'object') writeObject(value as object, into, nesting + 1)
+  else throw unsupported(`a ${typeof value}`)
+}
+
+function writeObject(value: object, into: ByteWriter, nesting: number): void {
+  if (isPlainObject(value) && !Array.isArray(value)) {
+    const names = Object.keys(value)
+    into.byte(TYPES.object)
+    into.integer(names.length)
+    for (const name of names) {
+      writeText(name, into)
+      write(Reflect.get(value, name), into, nesting)
+    }
+  } else if (isUint8Array(value)) {
+    into.byte(TYPES.bytes)
+    into.bytes(value)
+  } else if (Array.isArray(value) && isDirectInstance(value)) writeItems(TYPES.array, value, into, nesting)
+  else if (isBuiltIn(value, 'Date', Date.prototype, 'getTime')) {
+    into.byte(TYPES.date)
+    into.double(value.getTime())
+  } else if (isBuiltIn(value, 'Map', Map.prototype, 'has')) writeItems(TYPES.map, [...value].flat(), into, nesting)
+  else if (isBuiltIn(value, 'Set', Set.prototype, 'has')) writeItems(TYPES.set, [...value], into, nesting)
+  else throw unsupported(`an instance of ${value.constructor?.name}`)
+}
+
+/** Returns whether the object's class extends no other class. */
+function isDirectInstance(value: object): boolean {
+  return isPlainObject((Object.getPrototypeOf(value) as object | null) ?? value)
+}
+
+/** Unlike `instanceof`, this works across realms and rejects subclasses. A native method rejects imitations. */
+function isBuiltIn<T extends object>(value: object, name: string, prototype: T, method: keyof T): value is T {
+  if (Object.prototype.toString.call(value) !== `[object ${name}]` || !isDirectInstance(value)) return false
+  try {
+    Reflect.apply(prototype[method] as () => unknown, value, [])
+    return true
+  } catch {
+    return false
+  }
+}
+
+function writeItems(type: number, items: readonly unknown[], into: ByteWriter, nesting: number): void {
+  const { length } = items
+  into.byte(type)
+  into.integer(length)
+  for (let i = 0; i < length; i++) {
+    if (!(i in items)) throw unsupported('a sparse array')
+    write(items[i], into, nesting)
+  }
+}
+
+function writeText(text: string, into: ByteWriter): void {
+  if (hasLoneSurrogate(text)) throw unsupported('a string with half of a surrogate pair')
+  if (text.length < NATIVE_TEXT_LENGTH) into.text(text)
+  else into.bytes(encoder.encode(text))
+}
+
+function readText(from: ByteReader): string {
+  const bytes = from.raw('a string', from.integer('the length of a string'))
+  try {
+    return decoder.decode(bytes)
+  } catch {
+    return from.fail('a string is not valid UTF-8')
+  }
+}
+
+function read(from: ByteReader, nesting: number): unknown {
+  if (nesting > MAX_NESTING) from.fail('a value is nested too deeply')
+  const next = (): unknown => read(from, nesting + 1)
+  const type = from.byte('the type of a value')
+  switch (type) {
+    case TYPES.integer:
+      return from.integer('a number')
+    case TYPES.double:
+      return from.double('a number')
+    case TYPES.text:
+      return readText(from)
+    case TYPES.bytes:
+      return new Uint8Array(from.raw('a byte array', from.integer('a length'))) // a Buffer's slice() would not copy
+    case TYPES.array:
+      return readItems(from, next)
+    case TYPES.object:
+      return Object.fromEntries(readItems(from, () => [readText(from), next()] as const)) // safe for "__proto__"
+    case TYPES.date:
+      return new Date(from.double('a date'))
+    case TYPES.bigint: {
+      const digits = from.text('a bigint')
+      return digits.length <= MAX_BIGINT_DIGITS && /^-?\d+$/.test(digits) ? BigInt(digits) : from.fail('bad bigint')
+    }
+    case TYPES.map: {
+      const items = readItems(from, next)
+      if (items.length % 2 === 1) from.fail('a key of a Map has no value')
+      return new Map(items.flatMap((key, i) => (i % 2 === 0 ? [[key, items[i + 1]] as const] : [])))
+    }
+    case TYPES.set:
+      return new Set(readItems(from, next))
+    default:
+      return type < CONSTANTS.length ? CONSTANTS[type] : from.fail('unknown value type')
+  }
+}
+
+function readItems<T>(from: ByteReader, next: () => T): T[] {
+  const items: T[] = []
+  for (let left = from.count('items'); left > 0; left--) items.push(next())
+  return items
+}
+
+function unsupported(what: string): HearsayError {
+  const types = 'primitives, arrays, plain objects, Uint8Arrays, Dates, Maps and Sets'
+  return new HearsayError('ERR_NOT_PLAIN', `${what} cannot be sent to other members: use ${types}, or pass a codec`)
+}

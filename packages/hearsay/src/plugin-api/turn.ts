@@ -1,0 +1,62 @@
+import type { Steps } from '../core/steps.ts'
+import type { Host } from '../host/host.ts'
+
+/** How long a loop of awaited calls may keep the event loop from turning. */
+const TURN_MS = 5
+/** Ends a turn even in virtual time, where steps take no time. */
+const MAX_STEPS = 256
+
+/** Runs steps and returns their result. It awaits `pause` whenever they have taken a turn's time. */
+export async function runInTurns<R>(host: Host, steps: Steps<R>, pause: () => Promise<void>): Promise<R> {
+  for (let startedAt = host.elapsed(), count = 1; ; count++) {
+    const step = steps.next()
+    if (step.done === true) return step.value
+    if (count % MAX_STEPS !== 0 && host.elapsed() - startedAt < TURN_MS) continue
+    await pause()
+    startedAt = host.elapsed()
+  }
+}
+
+/** Tracks the calls in one turn of the event loop, so that they can be batched, and cannot starve other work. */
+export class Turn {
+  readonly #host: Host
+  readonly #maxCalls: number
+  readonly #flush: (() => void) | undefined
+  #nextTurn: Promise<void> | undefined
+  #resolve: (() => void) | undefined
+  #startedAt = 0
+  #calls = 0
+
+  /**
+   * @param maxCalls - Ends a turn even in virtual time, where calls take no time.
+   * @param flush - Sends the batches: after a turn's first callback, for latency, and when the turn ends.
+   */
+  constructor(host: Host, maxCalls: number, flush?: () => void) {
+    this.#host = host
+    this.#maxCalls = maxCalls
+    this.#flush = flush
+  }
+
+  /** A promise for the next turn, if this turn's budget is used up. */
+  get next(): Promise<void> | undefined {
+    return this.#nextTurn
+  }
+
+  /** Counts a call. */
+  count(): void {
+    if (this.#calls++ === 0) {
+      this.#startedAt = this.#host.elapsed()
+      if (this.#flush !== undefined) this.#host.afterCallback(this.#flush)
+      this.#host.defer(() => this.end())
+    } else if (this.#calls >= this.#maxCalls || this.#host.elapsed() - this.#startedAt >= TURN_MS)
+      this.#nextTurn ??= new Promise((resolve) => (this.#resolve = resolve))
+  }
+
+  /** Ends the turn, and resumes the callers that wait for the next one. */
+  end(): void {
+    this.#resolve?.()
+    this.#nextTurn = this.#resolve = undefined
+    this.#calls = 0
+    this.#flush?.()
+  }
+}

@@ -1,2 +1,0 @@
-export { Invalidations } from './invalidations.ts'
-export { type Invalidation, INVALIDATION_PROTOCOL, INVALIDATION_TAGS } from './messages.ts'

@@ -1,8 +1,0 @@
-export { HyParView } from './hyparview/hyparview.ts'
-export type { HyParViewOptions } from './hyparview/options.ts'
-export { HYPARVIEW_PROTOCOL } from './hyparview/protocol.ts'
-export { Participants } from './participants.ts'
-export { RENDEZVOUS_PROTOCOL } from './rendezvous/protocol.ts'
-export { Rendezvous } from './rendezvous/rendezvous.ts'
-export { UniformSampler } from './uniform/uniform-sampler.ts'
-export { WeightedSampler } from './weighted/weighted-sampler.ts'

@@ -1,5 +1,0 @@
-export { CausalContext, type Dot } from './causal-context.ts'
-export { VersionVectorPruner } from './version-vector-pruner.ts'
-export { HybridClock } from './hybrid-clock.ts'
-export { compareTimestamps, readTimestamp, type HybridTimestamp, writeTimestamp } from './timestamp.ts'
-export { type Causality, VersionVector } from './version-vector.ts'

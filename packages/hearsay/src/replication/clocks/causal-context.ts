@@ -1,0 +1,122 @@
+import type { ByteReader } from '../../base/encoding/byte-reader.ts'
+import type { ByteWriter } from '../../base/encoding/byte-writer.ts'
+import { IntervalSet } from '../../base/interval-set.ts'
+
+/** Identifies one event: the `n`th of a replica, counted from 1. */
+export interface Dot {
+  readonly replica: string
+  readonly n: number
+}
+
+/**
+ * A set of observed events: a version vector that allows any number of gaps (Almeida, Shoker, Baquero, "Delta state
+ * replicated data types", JPDC 2018, section 7.2). Consecutive events are stored as one interval, so a replica without
+ * gaps takes two numbers.
+ *
+ * @example
+ * const title = node.crdt('title', MvRegister).value
+ * const seen: CausalContext = title.seen
+ * title.set('Final', seen) // replaces only the values that were present when `seen` was read
+ */
+export class CausalContext {
+  readonly #runs = new Map<string, IntervalSet>()
+
+  /** The number of events. */
+  get size(): number {
+    let size = 0
+    for (const runs of this.#runs.values()) size += runs.size
+    return size
+  }
+
+  /** Returns the ids of the replicas that have events, sorted. */
+  replicas(): string[] {
+    return [...this.#runs.keys()].sort()
+  }
+
+  has({ replica, n }: Dot): boolean {
+    return this.#runs.get(replica)?.has(n) === true
+  }
+
+  /** Returns the number of a replica's latest event, or 0 if it has none. */
+  latest(replica: string): number {
+    return this.#runs.get(replica)?.max ?? 0
+  }
+
+  /** Returns how many events of one replica there are. */
+  sizeOf(replica: string): number {
+    return this.#runs.get(replica)?.size ?? 0
+  }
+
+  /** Removes all events of one replica. */
+  forget(replica: string): void {
+    this.#runs.delete(replica)
+  }
+
+  /** Adds a replica's events from `first` to `last`. Returns whether any was new. */
+  add(replica: string, first: number, last: number = first): boolean {
+    return this.#of(replica).add(first, last)
+  }
+
+  /** Adds all events of another context. Returns whether any was new. */
+  merge(other: CausalContext): boolean {
+    let isNew = false
+    for (const [replica, runs] of other.#runs) {
+      for (const [first, last] of runs) isNew = this.add(replica, first, last) || isNew
+    }
+    return isNew
+  }
+
+  /** Returns the events that are not in `other`. */
+  without(other: CausalContext): CausalContext {
+    const left = new CausalContext()
+    for (const [replica, runs] of this.#runs) {
+      const theirs = other.#runs.get(replica)
+      for (const [first, last] of theirs === undefined ? runs : runs.without(theirs)) left.add(replica, first, last)
+    }
+    return left
+  }
+
+  /** Returns the events that are also in `other`. */
+  within(other: CausalContext): CausalContext {
+    return this.without(this.without(other))
+  }
+
+  /** Iterates over every single event, of which there may be very many. */
+  *dots(): Generator<Dot> {
+    for (const [replica, runs] of this.#runs) {
+      for (const [first, last] of runs) for (let n = first; n <= last; n++) yield { replica, n }
+    }
+  }
+
+  /** Writes one replica's intervals: their count, then the preceding gap and the length of each. */
+  writeRuns(replica: string, into: ByteWriter): void {
+    const runs = this.#runs.get(replica) ?? new IntervalSet()
+    into.integer(runs.count)
+    let end = 0
+    for (const [first, last] of runs) {
+      into.integer(first - end - 1)
+      into.integer(last - first)
+      end = last + 1
+    }
+  }
+
+  /** Reads the output of {@link writeRuns}. @throws {DecodeError} */
+  readRuns(replica: string, from: ByteReader): void {
+    let end = 0
+    for (let left = from.count('runs of events'); left > 0; left--) {
+      const first = end + 1 + from.integer('the gap before a run')
+      const last = first + from.integer('the length of a run')
+      if (last >= Number.MAX_SAFE_INTEGER) from.fail('a run of events extends beyond 2^53')
+      this.add(replica, first, last)
+      end = last + 1
+    }
+  }
+
+  #of(replica: string): IntervalSet {
+    const known = this.#runs.get(replica)
+    if (known !== undefined) return known
+    const runs = new IntervalSet()
+    this.#runs.set(replica, runs)
+    return runs
+  }
+}

@@ -1,0 +1,82 @@
+import { resolveNumericOptions } from '../../base/numeric-options.ts'
+import { compareTimestamps, MAX_CLOCK_MS, MAX_LOGICAL, type HybridTimestamp } from './timestamp.ts'
+
+/** Options for a {@link HybridClock}. */
+export interface HybridClockOptions {
+  /** A uint32 that is unique to this clock, either assigned or random. */
+  readonly node: number
+  /**
+   * How far a remote timestamp may be ahead of the local wall clock, in milliseconds. Default: 60,000. Not from the
+   * paper; chosen because synchronized clocks agree within a second, and a skew of over a minute should be reported.
+   */
+  readonly maxAheadMs: number
+}
+
+const LIMITS = {
+  node: { min: 0, max: 0xffffffff, integer: true },
+  maxAheadMs: { min: 0, max: Number.MAX_SAFE_INTEGER },
+}
+
+/**
+ * A hybrid logical clock (Kulkarni, Demirbas, Madappa, Avva, Leone, "Logical Physical Clocks", OPODIS 2014). Its
+ * timestamps stay close to wall-clock time, respect causality, and keep increasing if the wall clock moves backward by up
+ * to `maxAheadMs`. After a larger step, the clock follows the wall clock again.
+ *
+ * @example
+ * const timestampWrite = ({ clock }: ReplicaContext<never>): HybridTimestamp => clock.next()
+ */
+export class HybridClock {
+  readonly #options: HybridClockOptions
+  readonly #wallMs: () => number
+  #last: HybridTimestamp
+
+  /**
+   * @param wallMs - Returns the wall-clock time in milliseconds since the Unix epoch.
+   * @throws {OptionError}
+   */
+  constructor(wallMs: () => number, options: Pick<HybridClockOptions, 'node'> & Partial<HybridClockOptions>) {
+    this.#options = resolveNumericOptions<HybridClockOptions>(
+      'HybridClock',
+      { node: 0, maxAheadMs: 60_000 },
+      LIMITS,
+      options,
+    )
+    this.#wallMs = wallMs
+    this.#last = { wallMs: 0, logical: 0, node: this.#options.node }
+  }
+
+  /** The wall-clock time in milliseconds since the Unix epoch. It may move backward. */
+  get wallMs(): number {
+    return this.#now()
+  }
+
+  /** The latest remote timestamp that is plausible now, in milliseconds since the Unix epoch. */
+  get maxTimestampMs(): number {
+    return this.#now() + this.#options.maxAheadMs
+  }
+
+  /**
+   * Returns a timestamp later than `seen` and than every timestamp issued so far, except those that are more
+   * than `maxAheadMs` ahead of the wall clock. A wrong clock therefore affects only the keys that were written with it.
+   */
+  next(seen?: HybridTimestamp): HybridTimestamp {
+    const wallMs = Math.min(this.#now(), MAX_CLOCK_MS)
+    const { node, maxAheadMs } = this.#options
+    const isPlausible = (stamp: HybridTimestamp): boolean => stamp.wallMs - wallMs <= maxAheadMs
+    const own = isPlausible(this.#last) ? this.#last : undefined
+    const last = seen !== undefined && (own === undefined || compareTimestamps(seen, own) > 0) ? seen : own
+    const stamp = last === undefined || wallMs > last.wallMs ? { wallMs, logical: 0, node } : successor(last, node)
+    if (isPlausible(stamp)) this.#last = stamp
+    return stamp
+  }
+
+  /** Timestamps are unsigned, so a clock that is set before 1970 counts as 0. */
+  #now(): number {
+    return Math.max(0, Math.floor(this.#wallMs()))
+  }
+}
+
+/** Increments the logical counter, carrying into the next millisecond on overflow. */
+function successor({ wallMs, logical }: HybridTimestamp, node: number): HybridTimestamp {
+  return logical < MAX_LOGICAL ? { wallMs, logical: logical + 1, node } : { wallMs: wallMs + 1, logical: 0, node }
+}

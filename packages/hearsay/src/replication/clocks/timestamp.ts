@@ -1,0 +1,77 @@
+import type { ByteReader } from '../../base/encoding/byte-reader.ts'
+import type { ByteWriter } from '../../base/encoding/byte-writer.ts'
+
+/** A hybrid logical clock timestamp. */
+export interface HybridTimestamp {
+  /** Milliseconds since the Unix epoch, below 2^48. */
+  readonly wallMs: number
+  /** Orders events within one millisecond. Below 2^16. */
+  readonly logical: number
+  /** The uint32 id of the issuing clock, which makes the timestamp unique. */
+  readonly node: number
+}
+
+/** The largest logical counter. Its 16 bits and 48 bits of time make up the 64 bits of the paper. */
+export const MAX_LOGICAL = 0xffff
+
+/** A wall clock that reads later than this, 2^46 ms or the year 4199, counts as this time in timestamps. */
+export const MAX_CLOCK_MS = 0x4000_0000_0000
+
+/**
+ * How far ahead of the local clock a received timestamp may be: about 4,460 years. It exceeds {@link MAX_CLOCK_MS}, so
+ * every write is accepted, however wrong either clock is. The bound only keeps a forged timestamp from using up the room
+ * for the later writes that must be ordered after it.
+ */
+export const MAX_FUTURE_MS: number = 2 * MAX_CLOCK_MS
+
+/** Orders timestamps by time, then logical counter, then node. Returns a negative number if `a` is earlier. */
+export function compareTimestamps(a: HybridTimestamp, b: HybridTimestamp): number {
+  return a.wallMs - b.wallMs || a.logical - b.logical || a.node - b.node
+}
+
+/** The size of an encoded timestamp. */
+export const TIMESTAMP_BYTES = 12
+
+/** Writes a timestamp as 12 bytes that sort in timestamp order. */
+export function writeTimestamp(stamp: HybridTimestamp, into: ByteWriter): void {
+  const bytes = new Uint8Array(TIMESTAMP_BYTES)
+  putTimestamp(stamp, bytes, 0)
+  into.raw(bytes)
+}
+
+/** Like {@link writeTimestamp}, but writes at an offset. Returns the offset just past the timestamp. */
+export function putTimestamp({ wallMs, logical, node }: HybridTimestamp, into: Uint8Array, at: number): number {
+  putWord(Math.floor(wallMs / 0x10000), into, at)
+  putWord(((wallMs % 0x10000) << 16) | logical, into, at + 4)
+  putWord(node, into, at + 8)
+  return at + TIMESTAMP_BYTES
+}
+
+/** Reads the output of {@link putTimestamp}. The caller checks the length. */
+export function timestampAt(bytes: Uint8Array, at: number): HybridTimestamp {
+  const middle = getWord(bytes, at + 4)
+  return {
+    wallMs: getWord(bytes, at) * 0x10000 + (middle >>> 16),
+    logical: middle & 0xffff,
+    node: getWord(bytes, at + 8),
+  }
+}
+
+/** Reads a timestamp. @throws {DecodeError} If it is truncated or later than the reader's `maxTimestampMs`. */
+export function readTimestamp(from: ByteReader): HybridTimestamp {
+  const stamp = timestampAt(from.raw('a timestamp', TIMESTAMP_BYTES), 0)
+  const aheadMs = stamp.wallMs - from.maxTimestampMs
+  if (aheadMs > 0)
+    from.fail(`a timestamp of node ${stamp.node} is ${aheadMs} ms later than the allowed clock skew permits`)
+  return stamp
+}
+
+function putWord(word: number, into: Uint8Array, at: number): void {
+  for (let i = 0; i < 4; i++) into[at + i] = word >>> (24 - 8 * i)
+}
+
+function getWord(bytes: Uint8Array, at: number): number {
+  let word = 0
+  for (let i = 0; i < 4; i++) word = (word << 8) | (bytes[at + i] as number)
+  return word >>> 0
+}

@@ -1,0 +1,101 @@
+import { resolveNumericOptions, type NumberRange } from '../../../../base/numeric-options.ts'
+import { OptionError } from '../../../../base/option-error.ts'
+import { checkedChannel, type GossipChannel } from './checked-channel.ts'
+
+/** Options for Plumtree. Defaults are not from the paper unless stated. */
+export interface PlumtreeOptions extends PlumtreeNumericOptions {
+  /** Default: `'datagram'`. The paper uses TCP (`'stream'`), where a sender notices a failed neighbor at once. */
+  readonly channel: GossipChannel
+  /**
+   * Which messages are announced. Default: `'all'`.
+   *
+   * - `'all'`: every message, to every lazy neighbor, as in the paper.
+   * - `'few'`: only the messages chosen to prune the tree, once chosen, to three lazy neighbors. This repairs the tree
+   *   but does not recover the messages missed while it was broken, so it needs a repair layer on top.
+   */
+  readonly announces: 'all' | 'few'
+  /**
+   * When new neighbors cause the tree to be rebuilt ahead of traffic. Default: `'always'`. With `'once-used'`, a tree
+   * that has never carried a message sends nothing, and its first messages are sent over every link.
+   */
+  readonly rebuilds: 'always' | 'once-used'
+}
+
+/** The numeric Plumtree options. */
+interface PlumtreeNumericOptions {
+  /**
+   * How long to wait for a lower-ranked message before a duplicated message prunes links, in milliseconds. See
+   * {@link PruneScheduler}. With 0, every duplicate prunes immediately, as in the paper, which works for a single
+   * sender or one message at a time. Default: 200.
+   */
+  readonly settleMs: number
+  /** How long announcements are batched (the paper's lazy push policy), in milliseconds. Default: 50. */
+  readonly announceDelayMs: number
+  /**
+   * How long to wait for an announced message before requesting it from the announcer, in milliseconds. Default: 300.
+   */
+  readonly graftTimeoutMs: number
+  /** How long to wait before trying the next announcer, in milliseconds. One round trip is enough. Default: 150. */
+  readonly graftRetryMs: number
+  /** A tree link is replaced by one that saves at least this many hops (section 3.8). Default: 7, as in the paper. */
+  readonly optimizationThreshold: number
+  /**
+   * How long a source's message ids are kept after its last message, in milliseconds. A later copy is delivered again.
+   * Also limits how long local messages wait for a first neighbor. Default: 120000.
+   */
+  readonly seenTtlMs: number
+  /** How long payloads are retained for grafts, in milliseconds. Capped at `seenTtlMs`. Default: 120000. */
+  readonly retentionMs: number
+  /** Maximum number of sources tracked for deduplication, and of retained payloads. Default: 100000. */
+  readonly maxSeenIds: number
+  /** Maximum total size of retained payloads, in bytes. Default: 16 MiB. */
+  readonly maxRetainedBytes: number
+}
+
+/** The default {@link PlumtreeOptions}. */
+export const PLUMTREE_DEFAULTS: PlumtreeOptions = {
+  channel: 'datagram',
+  announces: 'all',
+  rebuilds: 'always',
+  settleMs: 200,
+  announceDelayMs: 50,
+  graftTimeoutMs: 300,
+  graftRetryMs: 150,
+  optimizationThreshold: 7,
+  seenTtlMs: 120_000,
+  retentionMs: 120_000,
+  maxSeenIds: 100_000,
+  maxRetainedBytes: 16 * 1024 * 1024,
+}
+
+const MS: NumberRange = { min: 0, max: 2_147_483_647 }
+const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
+const LIMITS = {
+  settleMs: MS,
+  announceDelayMs: MS,
+  graftTimeoutMs: { ...MS, min: 1 },
+  graftRetryMs: { ...MS, min: 1 },
+  optimizationThreshold: COUNT,
+  seenTtlMs: MS,
+  retentionMs: MS,
+  maxSeenIds: COUNT,
+  maxRetainedBytes: { ...COUNT, min: 0 },
+}
+
+/**
+ * Merges overrides with the defaults and validates the result.
+ *
+ * @throws {OptionError} For the first invalid or unknown option.
+ */
+export function plumtreeOptions(overrides: Partial<PlumtreeOptions> = {}): PlumtreeOptions {
+  const { channel: _channel, announces: _announces, rebuilds: _rebuilds, ...defaults } = PLUMTREE_DEFAULTS
+  const { channel, announces = 'all', rebuilds = 'always', ...numbers } = overrides
+  if (announces !== 'all' && announces !== 'few') {
+    throw new OptionError('plumtree', 'announces', announces, '"all" or "few"')
+  }
+  if (rebuilds !== 'always' && rebuilds !== 'once-used') {
+    throw new OptionError('plumtree', 'rebuilds', rebuilds, '"always" or "once-used"')
+  }
+  const checked = resolveNumericOptions('plumtree', defaults, LIMITS, numbers)
+  return { ...checked, announces, rebuilds, channel: checkedChannel('plumtree', channel) }
+}

@@ -1,0 +1,443 @@
+import { shuffle, randomFloat } from '../../../../base/rng.ts'
+import type { Env, PeerId, TimerId } from '../../../../core/env.ts'
+import type { LayerEvent } from '../../../../core/event.ts'
+import type { Layer } from '../../../../core/layer.ts'
+import type { DeliveredEvent, Dissemination, NeighborEvent, PeerSampler } from '../../../../core/ports.ts'
+import { packetChannel } from '../../../../core/packet-channel.ts'
+import { type Announcement, type Gossip, PLUMTREE_TAGS, type PlumtreeMessage } from './messages.ts'
+import { type PlumtreeOptions, plumtreeOptions } from './options.ts'
+import { RebuildBackoff } from './rebuild-backoff.ts'
+import { PruneScheduler } from './prune-scheduler.ts'
+import { ReceivedIds, MessageIds, precedes } from './message-ids.ts'
+import { MessageHistory } from '../../../../base/message-history.ts'
+
+const TIMER = { announce: 0, missing: 1, prune: 2, rebuild: 3 } as const
+
+/** A message that was announced but has not arrived. */
+interface Missing {
+  /** Peers that announced the message and have not been asked for it yet. */
+  readonly announcers: { readonly peer: PeerId; readonly hops: number }[]
+  timer: TimerId
+  /** Whether an earlier message of the same source has arrived since the timer was set. */
+  isBehindBacklog: boolean
+}
+
+/** Plumtree counters, for metrics. */
+export interface PlumtreeCounters {
+  /** Payloads sent. */
+  payloads: number
+  /** Payloads received more than once. */
+  duplicates: number
+  announcements: number
+  grafts: number
+  prunes: number
+}
+
+/**
+ * Plumtree (Leitão, Pereira, Rodrigues, "Epidemic Broadcast Trees", SRDS 2007).
+ *
+ * Payloads travel over the links of a spanning tree and announcements over all other links. A link that delivers a
+ * duplicate is pruned from the tree. A link that announces a message the tree failed to deliver is grafted onto it. See
+ * `../README.md` for deviations from the paper.
+ *
+ * @example
+ * const stack = new Stack(env)
+ * const overlay = stack.mount(HYPARVIEW_PROTOCOL, (own) => new HyParView(own))
+ * const tree = stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, overlay))
+ */
+export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
+  /** Checks a new payload. One that fails is neither delivered nor forwarded, and its id does not count as received. */
+  accepts: ((from: PeerId, payload: Uint8Array) => boolean) | undefined
+  readonly #env: Env<PlumtreeMessage>
+  readonly #sampler: PeerSampler
+  readonly #options: PlumtreeOptions
+  readonly #eager = new Set<PeerId>()
+  readonly #lazy = new Set<PeerId>()
+  readonly #ids: MessageIds
+  readonly #received: ReceivedIds
+  /** Payloads of announced messages, retained for grafts. */
+  readonly #retained: MessageHistory
+  /** The number of members in the overlay, including this node, if known. */
+  readonly #participants: { readonly liveCount: number } | undefined
+  readonly #pruneScheduler: PruneScheduler
+  /** The message that will prune the tree, unless a lower-ranked one arrives. */
+  #pruneCandidate: Pick<Gossip, 'hops' | 'payload'> | undefined
+  /** When the latest link that no message has tested yet was added, if there is one. */
+  #untriedSince: number | undefined
+  /** Whether paths are longer than necessary and no rebuild has happened since. */
+  #hasLongPaths = false
+  /** Whether any message has been sent or received. */
+  #isUsed = false
+  readonly #backoff = new RebuildBackoff()
+  readonly #missing = new Map<number, Missing>()
+  /** Queued announcements, by neighbor. */
+  readonly #announcements = new Map<PeerId, Announcement[]>()
+  /** Local messages broadcast while there were no neighbors. */
+  readonly #unsent: MessageHistory
+  readonly #counters: PlumtreeCounters = { payloads: 0, duplicates: 0, announcements: 0, grafts: 0, prunes: 0 }
+
+  /**
+   * @param sampler - Must provide symmetric neighbors and report changes as events.
+   * @param participants - The overlay's size. While all members are neighbors, a tree with long paths is rebuilt.
+   * @throws {OptionError} If an option is invalid.
+   */
+  constructor(
+    env: Env<PlumtreeMessage>,
+    sampler: PeerSampler,
+    options: Partial<PlumtreeOptions> = {},
+    participants?: { readonly liveCount: number },
+  ) {
+    this.#env = env
+    this.#sampler = sampler
+    this.#participants = participants
+    this.#options = plumtreeOptions(options)
+    const { seenTtlMs, retentionMs, maxSeenIds, maxRetainedBytes } = this.#options
+    this.#pruneScheduler = new PruneScheduler(this.#options.settleMs)
+    this.#ids = new MessageIds(() => env.random())
+    this.#received = new ReceivedIds(seenTtlMs, maxSeenIds)
+    this.#retained = new MessageHistory(Math.min(retentionMs, seenTtlMs), maxSeenIds, maxRetainedBytes)
+    this.#unsent = new MessageHistory(seenTtlMs, MAX_UNSENT, maxRetainedBytes)
+  }
+
+  /** The neighbors that receive payloads. */
+  get eager(): ReadonlySet<PeerId> {
+    return this.#eager
+  }
+
+  /** The neighbors that receive only announcements. */
+  get lazy(): ReadonlySet<PeerId> {
+    return this.#lazy
+  }
+
+  get counters(): Readonly<PlumtreeCounters> {
+    return this.#counters
+  }
+
+  /** The number of messages that were announced but have not arrived. */
+  get missing(): number {
+    return this.#missing.size
+  }
+
+  start(): void {
+    for (const peer of this.#sampler.neighbors) this.#eager.add(peer)
+  }
+
+  /** @throws {RangeError} If the payload is empty. Empty messages are reserved for rebuilding the tree. */
+  broadcast(payload: Uint8Array): number {
+    if (payload.length === 0) throw new RangeError('cannot broadcast an empty payload')
+    return this.#broadcast(payload)
+  }
+
+  #broadcast(payload: Uint8Array): number {
+    const [id, now] = [this.#ids.next(), this.#env.now()]
+    if (this.#eager.size + this.#lazy.size === 0) this.#unsent.add(id, 0, payload, now)
+    this.#received.add(id, now)
+    this.#deliver(this.#env.self, id, 0, payload, now)
+    return id
+  }
+
+  onMessage(from: PeerId, message: PlumtreeMessage): void {
+    switch (message.tag) {
+      case PLUMTREE_TAGS.gossip:
+        return this.#onGossip(from, message)
+      case PLUMTREE_TAGS.ihave:
+        return this.#onIHave(from, message.messages)
+      case PLUMTREE_TAGS.graft:
+        return this.#onGraft(from, message.id)
+      default:
+        return this.#makeLazy(from)
+    }
+  }
+
+  onTimer(kind: number, key: number): void {
+    if (kind === TIMER.announce) this.#announce()
+    else if (kind === TIMER.prune) this.#pruneDuplicates()
+    else if (kind === TIMER.rebuild) this.#rebuild()
+    else this.#graftNext(key)
+  }
+
+  onEvent(event: LayerEvent): void {
+    const neighborEvent = event as NeighborEvent
+    if (neighborEvent.type !== 'neighbor') return
+    if (neighborEvent.isUp) this.#addNeighbor(neighborEvent.peer)
+    else this.#removeNeighbor(neighborEvent.peer)
+  }
+
+  /** Adds a new neighbor to the tree. The first neighbor also receives the messages broadcast while there was none. */
+  #addNeighbor(peer: PeerId): void {
+    this.#eager.add(peer)
+    for (const id of [...this.#unsent.payloadIds()]) {
+      this.#resend(peer, id, this.#unsent)
+      this.#unsent.dropPayload(id)
+    }
+    if (this.#options.settleMs === 0 || (this.#options.rebuilds === 'once-used' && !this.#isUsed)) return
+    if (this.#untriedSince === undefined) this.#scheduleRebuild()
+    this.#untriedSince = this.#env.now()
+  }
+
+  #scheduleRebuild(): void {
+    const waitMs = this.#backoff.waitMs(this.#env.now())
+    this.#env.setTimer(waitMs + REBUILD_JITTER_MS * randomFloat(() => this.#env.random()), TIMER.rebuild, 0)
+  }
+
+  /**
+   * Builds a shallow tree ahead of application traffic, which would otherwise flood all links at first. An empty
+   * message is sent over every link, and the links that deliver it first form the tree. One node's attempt serves the
+   * whole cluster.
+   */
+  #rebuild(): void {
+    if (this.#untriedSince === undefined && !this.#hasLongPaths) return
+    const isTime = this.#backoff.waitMs(this.#env.now()) === 0
+    if (isTime && this.#eager.size + this.#lazy.size > 1) this.#broadcast(EMPTY_PAYLOAD)
+    this.#scheduleRebuild() // links may keep changing
+  }
+
+  /** Schedules a rebuild if all members are neighbors, because a star then needs only two hops. */
+  #onLongPath(): void {
+    const neighbors = this.#eager.size + this.#lazy.size
+    if (this.#hasLongPaths || neighbors + 1 !== this.#participants?.liveCount) return
+    this.#hasLongPaths = true
+    if (this.#untriedSince === undefined) this.#scheduleRebuild()
+  }
+
+  #onGossip(from: PeerId, message: Gossip): void {
+    const { id, hops, payload } = message
+    if (this.accepts && payload.length > 0 && !this.#received.has(id) && !this.accepts(from, payload)) return
+    const now = this.#env.now()
+    if (!this.#received.add(id, now)) {
+      this.#counters.duplicates++
+      if (this.#options.settleMs === 0) this.#prune(from)
+      else this.#pruneScheduler.addDuplicate(rankOf(id, payload), from)
+      return
+    }
+    if (hops > STAR_HOPS) this.#onLongPath()
+    if (this.#missing.size > 0 && this.#options.announces === 'few') this.#noteBacklog(id)
+    const shorter = this.#missing.size === 0 ? undefined : this.#takeShorterRoute(message)
+    if (!this.#eager.has(from)) this.#addToTree(from, payload.length === 0)
+    this.#deliver(from, id, hops, payload, now)
+    if (shorter === undefined || shorter === from) return
+    this.#makeEager(shorter)
+    this.#counters.grafts++
+    this.#send(shorter, { tag: PLUMTREE_TAGS.graft })
+    this.#prune(from)
+  }
+
+  #noteBacklog(arrived: number): void {
+    for (const [id, missing] of this.#missing) missing.isBehindBacklog ||= precedes(arrived, id)
+  }
+
+  /** Stops waiting for a message that has arrived. Returns an announcer with a sufficiently shorter path, if any. */
+  #takeShorterRoute({ id, hops }: Gossip): PeerId | undefined {
+    const missing = this.#missing.get(id)
+    if (missing === undefined) return undefined
+    this.#env.clearTimer(missing.timer)
+    this.#missing.delete(id)
+    return missing.announcers.find((announcer) => hops - announcer.hops >= this.#options.optimizationThreshold)?.peer
+  }
+
+  /** Forwards a new message and delivers it locally. */
+  #deliver(from: PeerId, id: number, hops: number, payload: Uint8Array, now: number): void {
+    this.#isUsed = true
+    if (this.#eager.size > 1 || from === this.#env.self) this.#forward(this.#eager, from, id, hops, payload)
+    if (payload.length === 0) {
+      this.#forward(this.#lazy, from, id, hops, payload)
+      this.#backoff.recordAttempt(now)
+      this.#hasLongPaths = false
+    }
+    if (this.#options.settleMs > 0 && this.#pruneScheduler.add(rankOf(id, payload), id, from, now)) {
+      if (this.#pruneCandidate === undefined) this.#schedulePrune(this.#options.settleMs)
+      this.#pruneCandidate = { hops, payload }
+    }
+    if (this.#options.announces === 'all') {
+      this.#retained.add(id, hops, payload, now)
+      this.#queueAnnouncements(this.#lazy, id, hops, from)
+    }
+    if (payload.length === 0) return
+    const event: DeliveredEvent = { type: 'delivered', id, from, hops, payload }
+    this.#env.emit(event)
+  }
+
+  #forward(peers: Iterable<PeerId>, from: PeerId, id: number, hops: number, payload: Uint8Array): void {
+    const gossip: Gossip = { tag: PLUMTREE_TAGS.gossip, id, hops: hops + 1, payload } // shared, so it is sized once
+    for (const peer of peers) if (peer !== from) this.#sendPayload(peer, gossip)
+  }
+
+  #queueAnnouncements(peers: Iterable<PeerId>, id: number, hops: number, from: PeerId | undefined): void {
+    for (const peer of peers) if (peer !== from) this.#queue(peer, { id, hops: hops + 1 })
+  }
+
+  #schedulePrune(delayMs: number): void {
+    this.#env.setTimer(delayMs, TIMER.prune, 0)
+  }
+
+  /** Prunes the links that duplicated the chosen message, and announces the message in case the tree is broken. */
+  #pruneDuplicates(): void {
+    if (this.#pruneCandidate === undefined) return
+    const remainingMs = this.#pruneScheduler.remainingMs(this.#env.now())
+    if (remainingMs >= 1) return this.#schedulePrune(remainingMs) // timers are not exact
+    const { id, from, since } = this.#pruneScheduler
+    const { hops, payload } = this.#pruneCandidate
+    this.#pruneCandidate = undefined
+    if (this.#untriedSince !== undefined && since >= this.#untriedSince) this.#untriedSince = undefined
+    const duplicateSenders = this.#pruneScheduler.settle()
+    const isRooted = from === this.#env.self || (from !== undefined && this.#eager.has(from))
+    for (const peer of duplicateSenders) if (isRooted) this.#pruneIfNeighbor(peer)
+    if (this.#options.announces === 'all') return
+    this.#retained.add(id, hops, payload, since) // only announced messages can be requested
+    this.#queueAnnouncements(this.#sampleLazy(), id, hops, from)
+  }
+
+  #onIHave(from: PeerId, messages: readonly Announcement[]): void {
+    if (!this.#isNeighbor(from)) return this.#sampler.reportActive?.(from)
+    for (const { id, hops } of messages.slice(0, MAX_ANNOUNCED)) {
+      if (!this.#received.has(id)) this.#addMissing(id, { peer: from, hops })
+    }
+  }
+
+  #addMissing(id: number, announcer: Missing['announcers'][number]): void {
+    const known = this.#missing.get(id)
+    if (known !== undefined) {
+      const isNew = known.announcers.every(({ peer }) => peer !== announcer.peer)
+      if (isNew && known.announcers.length < MAX_ANNOUNCERS) known.announcers.push(announcer)
+      return
+    }
+    if (this.#missing.size >= MAX_MISSING) return // such a flood of announcements is bogus
+    const timer = this.#env.setTimer(this.#options.graftTimeoutMs, TIMER.missing, id)
+    this.#missing.set(id, { announcers: [announcer], timer, isBehindBacklog: false })
+  }
+
+  /** Requests a missing message from the next announcer and grafts that link. */
+  #graftNext(id: number): void {
+    const missing = this.#missing.get(id)
+    if (missing === undefined) return
+    if (missing.isBehindBacklog) {
+      // the tree is slow, not broken; a second link would add load, and bypass the backpressure on the first
+      missing.isBehindBacklog = false
+      missing.timer = this.#env.setTimer(this.#options.graftTimeoutMs, TIMER.missing, id)
+      return
+    }
+    const next = missing.announcers.shift()
+    if (next === undefined) {
+      this.#missing.delete(id) // a later announcement starts over
+      return
+    }
+    missing.timer = this.#env.setTimer(this.#options.graftRetryMs, TIMER.missing, id)
+    this.#makeEager(next.peer)
+    this.#counters.grafts++
+    this.#send(next.peer, { tag: PLUMTREE_TAGS.graft, id })
+  }
+
+  #onGraft(from: PeerId, id: number | undefined): void {
+    this.#makeEager(from)
+    if (id !== undefined) this.#resend(from, id, this.#retained)
+  }
+
+  #resend(peer: PeerId, id: number, history: MessageHistory): void {
+    const [hops, payload] = [history.hops(id), history.payload(id)]
+    if (hops === undefined || payload === undefined) return
+    this.#sendPayload(peer, { tag: PLUMTREE_TAGS.gossip, id, hops: hops + 1, payload })
+  }
+
+  /** Prunes even a link that is already lazy on this side, because the other side does not know that. */
+  #pruneIfNeighbor(peer: PeerId): void {
+    if (this.#isNeighbor(peer)) this.#prune(peer)
+    else this.#sampler.reportActive?.(peer)
+  }
+
+  #prune(peer: PeerId): void {
+    this.#makeLazy(peer)
+    this.#counters.prunes++
+    this.#send(peer, { tag: PLUMTREE_TAGS.prune })
+  }
+
+  /** Makes a link eager. The sender of a rebuild message may consider the link lazy, so it needs an explicit graft. */
+  #addToTree(peer: PeerId, needsGraft: boolean): void {
+    this.#makeEager(peer)
+    if (needsGraft) this.#send(peer, { tag: PLUMTREE_TAGS.graft })
+  }
+
+  #makeEager(peer: PeerId): void {
+    if (!this.#isNeighbor(peer)) return this.#sampler.reportActive?.(peer)
+    this.#lazy.delete(peer)
+    this.#eager.add(peer)
+  }
+
+  #makeLazy(peer: PeerId): void {
+    if (this.#eager.delete(peer)) this.#lazy.add(peer)
+  }
+
+  #isNeighbor(peer: PeerId): boolean {
+    return this.#eager.has(peer) || this.#lazy.has(peer)
+  }
+
+  #removeNeighbor(peer: PeerId): void {
+    this.#eager.delete(peer)
+    this.#lazy.delete(peer)
+    this.#announcements.delete(peer)
+    for (const { announcers } of this.#missing.values()) {
+      const at = announcers.findIndex((announcer) => announcer.peer === peer)
+      if (at !== -1) announcers.splice(at, 1)
+    }
+  }
+
+  #sampleLazy(): PeerId[] {
+    const lazy = [...this.#lazy]
+    if (lazy.length > LAZY_FANOUT) shuffle(lazy, () => this.#env.random())
+    return lazy.slice(0, LAZY_FANOUT)
+  }
+
+  /** Batches announcements per neighbor. */
+  #queue(peer: PeerId, announcement: Announcement): void {
+    if (this.#announcements.size === 0) this.#env.setTimer(this.#options.announceDelayMs, TIMER.announce, 0)
+    const queued = this.#announcements.get(peer)
+    if (queued === undefined) this.#announcements.set(peer, [announcement])
+    else queued.push(announcement)
+  }
+
+  #announce(): void {
+    for (const [peer, queued] of this.#announcements) {
+      for (let at = 0; at < queued.length; at += MAX_ANNOUNCED) {
+        this.#counters.announcements++
+        this.#send(peer, { tag: PLUMTREE_TAGS.ihave, messages: queued.slice(at, at + MAX_ANNOUNCED) })
+      }
+    }
+    this.#announcements.clear()
+  }
+
+  #sendPayload(peer: PeerId, gossip: Gossip): void {
+    this.#counters.payloads++
+    this.#send(peer, gossip)
+  }
+
+  /** Announcements are redundant, so they go in datagrams rather than keeping a connection open. */
+  #send(peer: PeerId, message: PlumtreeMessage): void {
+    const { channel } = this.#options
+    if (channel === 'connection' && message.tag === PLUMTREE_TAGS.ihave) {
+      return this.#env.send(peer, message, packetChannel(this.#env, message))
+    }
+    const fits = channel !== 'datagram' || this.#env.sizeOf(message) <= this.#env.packetBudget
+    this.#env.send(peer, message, fits ? channel : 'stream')
+  }
+}
+
+const EMPTY_PAYLOAD = new Uint8Array(0)
+
+/** Of concurrent messages, the one with the lowest rank prunes the tree. Rebuild messages rank lowest. */
+function rankOf(id: number, payload: Uint8Array): number {
+  return payload.length === 0 ? id - Number.MAX_SAFE_INTEGER : id
+}
+
+/** Maximum random delay before a rebuild, in milliseconds, so that one of the nodes with new links goes first. */
+const REBUILD_JITTER_MS = 2000
+/** The longest path in a star, in hops. */
+const STAR_HOPS = 2
+/** Number of lazy neighbors that get an announcement with `announces: 'few'`. */
+const LAZY_FANOUT = 3
+/** Maximum announcements per message (about 1000 bytes). */
+const MAX_ANNOUNCED = 64
+/** Maximum announcers tracked per missing message. */
+const MAX_ANNOUNCERS = 16
+/** Maximum messages that wait for a first neighbor. */
+const MAX_UNSENT = 1000
+/** Maximum missing messages tracked at once. */
+const MAX_MISSING = 10_000

@@ -1,0 +1,57 @@
+import type { PeerId } from '../../core/env.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import type { MissingMember, MissingMembers } from './protocol/witness.ts'
+
+/** The least time between two checks of one member. */
+const CHECK_INTERVAL_MS = 1000
+/** How long the members of a small cluster take to register with one that has joined. */
+const REGISTRATION_MS = 500
+/** The number of trackers. If that many members go missing together, the rendezvous layer notices that itself. */
+const MAX_PREDECESSORS = 3
+
+/** Tracks the members that are suspected or have failed, until there is evidence that they are gone. */
+export function trackMissingMembers({
+  host,
+  membership: { swim, serf },
+}: Pick<PluginContext, 'host' | 'membership'>): MissingMembers {
+  const missing = new Map<string, MissingMember & { checkedAt: number }>()
+  const add = ({ node: name, peer }: { readonly node: string; readonly peer: PeerId }): void => {
+    if (!missing.has(name)) missing.set(name, { name, peer, since: host.now(), checkedAt: Number.NEGATIVE_INFINITY })
+  }
+  swim.on('member-suspected', ({ member }) => add(member))
+  serf.on('fail', ({ member }) => add(member))
+  swim.on('member-refuted', ({ member }) => missing.delete(member.node))
+  for (const type of ['leave', 'reap'] as const) serf.on(type, ({ member }) => missing.delete(member.node))
+  serf.on('join', ({ member }) => {
+    for (const { name, peer } of missing.values())
+      if (name === member.node || peer === member.peer) missing.delete(name)
+  })
+  /** The members of the small cluster that this node has last joined, and whether each has been heard from since. */
+  let predecessors = new Map<string, boolean>()
+  let joinedAt = 0
+  swim.on('joined', () => {
+    const others = swim.layer.liveCount > MAX_PREDECESSORS + 1 ? [] : [...swim.layer.members()]
+    const live = others.filter(({ node, state }) => node !== swim.layer.node && state === 'alive')
+    predecessors = new Map(live.map(({ node }) => [node, predecessors.get(node) ?? false]))
+    joinedAt = host.now()
+  })
+  swim.on('probed', ({ member }) => {
+    if (predecessors.has(member.node) && host.now() >= joinedAt + REGISTRATION_MS) predecessors.set(member.node, true)
+  })
+  return {
+    list: () => [...missing.values()],
+    unheard: () =>
+      [...predecessors.keys()].some((name) => swim.layer.find(name)?.state === 'alive')
+        ? []
+        : [...missing.values()].filter(({ name }) => predecessors.get(name) === false),
+    check(name) {
+      const member = missing.get(name)
+      if (member === undefined || host.now() < member.checkedAt + CHECK_INTERVAL_MS) return
+      member.checkedAt = host.now()
+      swim.layer.checkExit(
+        { node: name, peer: member.peer },
+        () => missing.get(name) === member && missing.delete(name),
+      )
+    },
+  }
+}

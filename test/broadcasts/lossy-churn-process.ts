@@ -1,4 +1,0 @@
-import { respondToParent } from '../support/run-in-child.ts'
-import { runLossyChurn } from './lossy-churn.ts'
-
-await respondToParent(runLossyChurn)

@@ -1,0 +1,103 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeEach, describe, expect, it } from 'vitest'
+import type { NodeOptions } from '../../../packages/hearsay/src/index.ts'
+import { TestProcess } from '../../support/child-process.ts'
+import { networkNamespacePrefix } from '../../support/network-namespace.ts'
+import { builtScript } from '../../support/project.ts'
+import { forbiddenSkip } from '../../support/skips.ts'
+import { waitUntil } from '../../support/wait-until.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'hearsay-startup-'))
+writeFileSync(join(folder, 'resolv.conf'), 'nameserver 127.0.0.1\noptions timeout:30\n')
+writeFileSync(join(folder, 'hosts'), '127.0.0.1 seed.test\n10.8.0.7 backend.test\n')
+afterAll(() => rmSync(folder, { recursive: true }))
+
+beforeEach((context) => {
+  if (networkNamespacePrefix().length > 0) return
+  const reason = 'cannot create network namespaces (requires Linux, root and iproute2)'
+  expect(forbiddenSkip(reason)).toBeUndefined()
+  context.skip(reason)
+})
+
+const device = (name: string, address: string): string[] => [
+  `link add ${name} up type veth peer name ${name}-peer`,
+  `link set ${name}-peer up`,
+  `address add ${address} dev ${name}${address.includes(':') ? ' nodad' : ''}`,
+]
+const BRIDGE = device('docker0', '172.17.0.1/16')
+const BACKEND = device('eth1', '10.8.0.2/24')
+const UPLINK = [...device('eth0', '10.9.0.2/24'), 'route add default via 10.9.0.1']
+const LINK_LOCAL = [...device('meta', '169.254.172.2/22'), 'address add fe80::1/64 dev meta nodad']
+const UPLINK_V6 = [...device('eth6', 'fd00::2/64'), 'route add default via fd00::1']
+
+/** Runs a node on a machine that the `ip` commands configure, and returns the first lines that it prints. */
+async function run(
+  commands: readonly string[],
+  options: NodeOptions,
+  count = 1,
+  seed: NodeOptions = {},
+): Promise<string[]> {
+  const script = [
+    ...['link set lo up', ...commands].map((command) => `ip ${command}`),
+    ...['resolv.conf', 'hosts'].map((file) => `mount --bind ${join(folder, file)} /etc/${file}`),
+    'while ip link | grep -q "state \\(DOWN\\|LOWER\\)"; do sleep 0.1; done', // a new link takes a moment to come up
+    'exec "$@"',
+  ].join(' && ')
+  const node = [process.execPath, builtScript('test/e2e/startup/node-process.js'), JSON.stringify([options, seed])]
+  const lines: string[] = []
+  const unshare = ['--net', '--mount', 'sh', '-c', script, 'sh', ...node]
+  const child = new TestProcess('unshare', unshare, {}, (line) => lines.push(line))
+  try {
+    await waitUntil(`${count} lines are printed`, () => lines.length >= count, { timeoutMs: 50_000, seen: () => lines })
+    return lines.slice(0, count)
+  } finally {
+    await child.kill()
+  }
+}
+
+// regression: wildcard-advertises-wrong-address
+describe.concurrent('a node that binds to a wildcard address', () => {
+  it.for<[string, string[], NodeOptions, string]>([
+    ['the default route', [...BRIDGE, ...UPLINK], {}, '10.9.0.2'],
+    ['the route to a seed', [...UPLINK, ...BACKEND], { join: ['127.0.0.1:7000', '10.8.0.7'] }, '10.8.0.2'],
+    ['the route to a named seed', [...UPLINK, ...BACKEND], { join: ['silent.test', 'backend.test'] }, '10.8.0.2'],
+    ['its only address, without a route', [...LINK_LOCAL, ...BACKEND], {}, '10.8.0.2'],
+    ['IPv4 rather than a link-local address', [...LINK_LOCAL, ...BRIDGE, ...UPLINK], { bind: '[::]' }, '10.9.0.2'],
+    ['the default route of IPv6', [...UPLINK, ...UPLINK_V6], { bind: '[::]' }, '[fd00::2]'],
+  ])('advertises by %s', async ([, commands, options, host]) => {
+    expect(await run(commands, { bind: '0.0.0.0', ...options })).toEqual([`advertises ${host}:7946`])
+  })
+
+  it('refuses to guess between addresses without a route', async () => {
+    expect(await run([...BRIDGE, ...BACKEND], { bind: '0.0.0.0' })).toEqual(['ERR_NO_ADVERTISE'])
+  })
+
+  it('recognizes itself as a seed by another of its addresses', async () => {
+    expect(await run(UPLINK, { bind: '0.0.0.0', join: '127.0.0.1' }, 2)).toContain('ready with 1')
+  })
+})
+
+describe.concurrent('a node that binds to loopback', () => {
+  const options = { join: '127.0.0.1:7000' }
+
+  it('warns that a member on another machine cannot reach it', async () => {
+    expect(await run(UPLINK, options, 3, { advertise: '10.9.0.7:7000' })).toContain('ERR_NO_ADVERTISE undefined')
+  })
+
+  it('does not warn about a member at another address of its own machine', async () => {
+    const lines = await run(UPLINK, options, 2, { bind: '0.0.0.0:7000' })
+    expect(lines).toEqual(['advertises 127.0.0.1:7946', 'ready with 2'])
+  })
+})
+
+// regression: slow-dns-holds-up-all-seeds
+describe.concurrent('a node whose name server is silent', () => {
+  const names = ['one.test', 'two.test', 'three.test']
+
+  it.for(['127.0.0.1:7000', 'seed.test:7000'])('joins %s first, and then warns about the other names', async (seed) => {
+    const [, ...lines] = await run([], { join: [...names, seed] }, 5)
+    expect(lines).toEqual(['ready with 2', ...names.map((name) => `ERR_DISCOVERY ${name}:7946`)])
+  })
+})

@@ -1,0 +1,4 @@
+import { respondToParent } from '../../support/run-in-child.ts'
+import { runLossyChurn } from './lossy-churn.ts'
+
+await respondToParent(runLossyChurn)
