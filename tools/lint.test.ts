@@ -256,7 +256,7 @@ describe('a deliberate violation is caught', () => {
     expect(finding).toMatchObject({
       file: 'packages/hearsay/src/base/a.ts',
       line: 3,
-      problem: 'hearsay/base (rank 0) imports hearsay/core (rank 1)',
+      problem: 'hearsay/base (rank -1) imports hearsay/core (rank 0)',
     })
     expect(finding?.advice).not.toBe('')
   })
