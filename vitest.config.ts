@@ -19,8 +19,8 @@ export const INTEROP: string[] = ['test/verify/interop/*.ts', '{packages/*/src,t
 const LOOPBACK = [
   'test/verify/loopback/*.ts',
   'test/{compatibility,docs,e2e,release,support}/**/*.test.ts',
-  'packages/hearsay/src/platform/**/*.test.ts',
-  'packages/hearsay/src/**/{real-*,fake-timers}.test.ts',
+  'packages/{hearsay/src/platform,common/src/node}/**/*.test.ts',
+  'packages/{hearsay,extras}/src/**/{real-*,fake-timers}.test.ts',
   'packages/hearsay/src/features/{accrual/accrual,keys/keyring-file,keys/rejoin-after-rotation,topics/backpressure}.test.ts',
   'packages/hearsay/src/transport/stream-exchanges.test.ts',
   'packages/agent/src/**/*.test.ts',
@@ -33,7 +33,7 @@ const LOOPBACK = [
  */
 const QUICK = [
   'tools/**/*.test.ts',
-  'packages/hearsay/src/**/*.test.ts',
+  'packages/{common,hearsay,extras}/src/**/*.test.ts',
   'packages/agent/src/{config,log}/*.test.ts',
   'packages/agent/src/{consul/consul-api,dns/dns-server}.test.ts',
   'test/verify/simulation/{whole-node,*vectors}.ts',
@@ -45,18 +45,20 @@ const QUICK = [
 /** The exceptions to {@link QUICK}. */
 const SLOW = [
   'packages/hearsay/src/transport/replay.test.ts',
-  'packages/hearsay/src/**/{real-*,simulated,fake-timers,accrual,timing-wheel,lzw,healing}.test.ts',
-  'packages/hearsay/src/{sim,membership/detection,features/{gossipsub,relay,rumor}}/**/*.test.ts',
+  'packages/{common,hearsay,extras}/src/**/{real-*,simulated,fake-timers,accrual,timing-wheel,lzw,healing}.test.ts',
+  'packages/hearsay/src/{sim,membership/detection}/**/*.test.ts',
+  'packages/extras/src/{{gossipsub,relay,rumor}/**,endpoint-state}/*.test.ts',
+  'packages/common/src/node/programs/*.test.ts',
   'packages/hearsay/src/features/crdt/protocol/types/{lww-map,faulty-member}.test.ts',
-  'packages/hearsay/src/features/{catalog,endpoint-state,federation}/*.test.ts',
+  'packages/hearsay/src/features/{catalog,federation}/*.test.ts',
   'packages/hearsay/src/features/{crdt/{limits,restarts,strict},partition/{healed,rolling-restart}}.test.ts',
   'packages/hearsay/src/features/{ring/handoff,singleton/singleton,store/retention}.test.ts',
   'packages/hearsay/src/plugin-api/ready.test.ts',
-  'packages/hearsay/src/platform/{http/*,discovery/*,programs/*,backpressure,exceptions,identity}.test.ts',
+  'packages/hearsay/src/platform/{http/*,discovery/*,backpressure,exceptions,identity}.test.ts',
 ]
 
 /** Sources that tests load from `.build`. The agent and the command lines stay with vitest, so that they can be mocked. */
-const PREBUILT = /^packages\/(?:hearsay\/src|lab\/src(?!\/cli))\/.*(?<!\.test)\.ts$/
+const PREBUILT = /^packages\/(?:(?:common|hearsay|extras)\/src|lab\/src(?!\/cli))\/.*(?<!\.test)\.ts$/
 
 const isCoverageRun = process.argv.includes('--coverage')
 

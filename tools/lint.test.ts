@@ -32,7 +32,7 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
   {
     rule: ranksRule,
     caught: {
-      'packages/hearsay/src/base/a.ts': "import { b } from '../core/b.ts'",
+      'packages/common/src/a.ts': "import { b } from '../core/b.ts'",
       'packages/hearsay/src/features/a/protocol/a.ts': "import type { B } from '../../b/protocol/b.ts'",
       'packages/hearsay/src/features/a/protocol/b.ts': "import type { B } from '../index.ts'",
       'packages/hearsay/src/sim/a.ts': "export * from '../membership/swim/swim.ts'",
@@ -46,8 +46,8 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
       'packages/hearsay/src/membership/swim/a.ts': "import { b } from '../b.ts'",
       'packages/hearsay/src/testing/a.ts':
         "import { sim } from '../sim/sim.ts'\nimport { node } from '../node/node.ts'",
-      'packages/hearsay/src/base/a.ts': "// import { b } from '../core/b.ts'",
-      'packages/hearsay/src/base/a.test.ts': "import { b } from '../core/b.ts'",
+      'packages/common/src/a.ts': "// import { b } from '../core/b.ts'",
+      'packages/common/src/a.test.ts': "import { b } from '../core/b.ts'",
       'packages/hearsay/src/index.ts': "export * from './node/api.ts'",
     },
   },
@@ -67,11 +67,11 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
     rule: studiesRule,
     caught: {
       'packages/lab/src/studies/a/app.ts': "import 'hearsay/internal'\nimport '../../layers/b.ts'",
-      'packages/lab/src/layers/b.ts': "import { Rng } from 'hearsay/internal/base'",
+      'packages/lab/src/layers/b.ts': "import { Rng } from 'hearsay-common'",
     },
     allowed: {
       'packages/lab/src/studies/a/app.ts': "import 'hearsay/plugins'\nimport '../random.ts'",
-      'packages/lab/src/studies/random.ts': "import { Rng } from 'hearsay/internal/base'",
+      'packages/lab/src/studies/random.ts': "import { Rng } from 'hearsay-common'",
     },
   },
   {
@@ -92,7 +92,7 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
     caught: { 'packages/hearsay/src/core/a.ts': "import { createHash } from 'node:crypto'" },
     allowed: {
       'packages/hearsay/src/node/a.ts': "import { createHash } from 'node:crypto'",
-      'packages/hearsay/src/base/a.ts': "import '@noble/hashes/sha2.js'",
+      'packages/common/src/a.ts': "import '@noble/hashes/sha2.js'",
     },
   },
   {
@@ -136,19 +136,19 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
       'packages/hearsay/src/sim/b.ts': 'a ** b',
     },
     allowed: {
-      'packages/hearsay/src/base/a.ts': 'Math.floor(2) + Math.sqrt(2) + Math.clz32(3)',
+      'packages/common/src/a.ts': 'Math.floor(2) + Math.sqrt(2) + Math.clz32(3)',
       'packages/lab/src/cli/a.ts': 'Math.log10(2)',
     },
   },
   {
     rule: anyRule,
     caught: {
-      'packages/hearsay/src/base/a.ts': 'let a: any',
+      'packages/common/src/a.ts': 'let a: any',
       'test/b.ts': 'a as any',
       'tools/c.ts': 'Map<string, any>',
       'bench/d.ts': 'f(a: any[])',
     },
-    allowed: { 'packages/hearsay/src/base/a.ts': 'AbortSignal.any([])\nlet many: Company // : any' },
+    allowed: { 'packages/common/src/a.ts': 'AbortSignal.any([])\nlet many: Company // : any' },
   },
   {
     rule: suppressionRule,
@@ -209,17 +209,17 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
   },
   {
     rule: namesRule,
-    caught: { 'packages/hearsay/src/base/TimingWheel.ts': '', 'test/a_b.ts': '' },
+    caught: { 'packages/common/src/TimingWheel.ts': '', 'test/a_b.ts': '' },
     allowed: {
-      'packages/hearsay/src/base/timing-wheel.ts': '',
-      'packages/hearsay/src/base/ip.test.ts': '',
-      'packages/hearsay/src/base/v4.ts': '',
+      'packages/common/src/timing-wheel.ts': '',
+      'packages/common/src/ip.test.ts': '',
+      'packages/common/src/v4.ts': '',
     },
   },
   {
     rule: testsRule,
-    caught: { 'packages/hearsay/src/base/a.ts': '' },
-    allowed: { 'packages/hearsay/src/base/a.ts': '', 'packages/hearsay/src/base/a.test.ts': '' },
+    caught: { 'packages/common/src/a.ts': '' },
+    allowed: { 'packages/common/src/a.ts': '', 'packages/common/src/a.test.ts': '' },
   },
   {
     rule: portabilityRule,
@@ -251,10 +251,10 @@ describe('a deliberate violation is caught', () => {
 
   it('with its location, the problem and advice', () => {
     const [finding] = ranksRule.find(
-      createProject({ 'packages/hearsay/src/base/a.ts': "\n\nimport '../core/b.ts'" }),
+      createProject({ 'packages/common/src/a.ts': "\n\nimport '../core/b.ts'" }),
     ) as Finding[]
     expect(finding).toMatchObject({
-      file: 'packages/hearsay/src/base/a.ts',
+      file: 'packages/common/src/a.ts',
       line: 3,
       problem: 'hearsay/base (rank -1) imports hearsay/core (rank 0)',
     })

@@ -1,6 +1,6 @@
 // The command behind `npm run verify` and `npm run nightly`.
 import { parseArgs } from 'node:util'
-import { nearest } from '../packages/hearsay/src/base/nearest.ts'
+import { nearest } from 'hearsay-common'
 import { installPeers } from '../test/support/peers.ts'
 import { CollectingReport, figureLines } from '../test/verify/report.ts'
 import { type CheckFile, listChecks, loadCheck } from '../test/verify/suites.ts'

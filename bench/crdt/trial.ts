@@ -1,12 +1,11 @@
 import { readFileSync } from 'node:fs'
-import { toHex } from '../../packages/hearsay/src/base/hex.ts'
-import { Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { Rng, toHex } from 'hearsay-common'
 import { heapInUse } from '../../test/support/heap.ts'
 import { automergeMap } from './automerge-map.ts'
 import { lwwMap, orMap } from './hearsay-maps.ts'
-import { TrafficCounter } from './traffic-counter.ts'
 import type { Batch, MapReplica, MapImplementation } from './map-implementation.ts'
 import { reconciledMap } from './reconciled-map.ts'
+import { TrafficCounter } from './traffic-counter.ts'
 import { yjsMap } from './yjs-map.ts'
 
 /** The implementations to compare. */

@@ -1,6 +1,5 @@
 import { createRequire } from 'node:module'
-import { avalanche } from '../../packages/hearsay/src/base/murmur3.ts'
-import { hashText } from '../../packages/hearsay/src/base/text-hash.ts'
+import { avalanche, hashText } from 'hearsay-common'
 import { candidate, Placement, shardOf } from '../../packages/hearsay/src/features/ring/protocol/placement.ts'
 import { jumpHash } from '../../packages/lab/src/experiments/consistent-hashing/jump-hash.ts'
 import { KargerRing } from '../../packages/lab/src/experiments/consistent-hashing/karger-ring.ts'

@@ -1,4 +1,4 @@
-import { type Difference, Reconciler } from 'hearsay/reconcile'
+import { type Difference, Reconciler } from 'hearsay-extras/reconcile'
 import type { Side, TableSide } from './side.ts'
 import { type Change, type Row, serializeRow } from './table.ts'
 

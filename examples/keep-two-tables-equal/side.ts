@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { AnyResponder, type Initiator, AutoInitiator, CodedSet, ItemSet } from 'hearsay/reconcile'
+import { AnyResponder, AutoInitiator, CodedSet, type Initiator, ItemSet } from 'hearsay-extras/reconcile'
 import { type Change, type Row, type Table, serializeRow } from './table.ts'
 
 /** The operations that one side of the reconciliation offers to the other. */

@@ -1,4 +1,4 @@
-import { decodeUtf8 } from '../../packages/hearsay/src/base/utf8.ts'
+import { decodeUtf8 } from 'hearsay-common'
 import type { NetworkListener, Socket, SocketListener } from '../../packages/hearsay/src/host/network.ts'
 import { catalog } from '../../packages/hearsay/src/plugins/index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'

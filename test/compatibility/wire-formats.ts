@@ -1,20 +1,20 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
+import { clock, endpointState, gossipsub, relay, rumor } from 'hearsay-extras'
+import { cache, catalog, crossValidation, ring } from 'hearsay/plugins'
+import { globSync } from 'tinyglobby'
 import fc from 'fast-check'
-import { Rng } from '../../packages/hearsay/src/base/rng.ts'
-import { VarintReader } from '../../packages/hearsay/src/base/varint.ts'
+import { Rng, VarintReader, WireError } from 'hearsay-common'
+import { MsgpackWriter } from 'hearsay-common/msgpack'
 import { PacketCodec, StreamCodec, type WireOptions } from '../../packages/hearsay/src/codec/index.ts'
 import { Addresses } from '../../packages/hearsay/src/codec/memberlist/addresses.ts'
-import { MsgpackWriter } from '../../packages/hearsay/src/codec/msgpack/writer.ts'
 import { type Message, PACKET, type PeerId } from '../../packages/hearsay/src/core/index.ts'
 import { type Protocol, readEnvelope, envelope, writeEnvelope } from '../../packages/hearsay/src/core/protocol.ts'
 import { Stack } from '../../packages/hearsay/src/core/stack.ts'
-import { WireError } from '../../packages/hearsay/src/core/wire-error.ts'
 import type { Network } from '../../packages/hearsay/src/host/network.ts'
-import { strictSettings } from '../../packages/hearsay/src/node/identity.ts'
-import { bindInstance, Trust } from '../../packages/hearsay/src/node/trust.ts'
-import * as plugins from '../../packages/hearsay/src/plugins/index.ts'
 import { SERF_TAGS } from '../../packages/hearsay/src/membership/serf/messages.ts'
 import { SWIM_TAGS } from '../../packages/hearsay/src/membership/swim/messages.ts'
+import { strictSettings } from '../../packages/hearsay/src/node/identity.ts'
+import { bindInstance, Trust } from '../../packages/hearsay/src/node/trust.ts'
 import { virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { Keyring } from '../../packages/hearsay/src/transport/keyring.ts'
 import { PacketSigner } from '../../packages/hearsay/src/transport/packet-signer.ts'
@@ -50,14 +50,14 @@ const CANDIDATES = 200
 
 /** Returns the protocols that the library's sources export, and those that plugins derive from them. */
 async function allProtocols(): Promise<Protocol[]> {
-  const { cache, catalog, clock, crossValidation, endpointState, gossipsub, relay, ring, rumor } = plugins
   const optional = [cache, catalog, clock, crossValidation, endpointState, gossipsub, relay, ring, rumor]
   const protocols = new Map<number, Protocol>()
-  const source = inProject('packages/hearsay/src/')
-  for (const file of readdirSync(source, { recursive: true, encoding: 'utf8' })) {
-    if (!/(?<!\.test)\.ts$/.test(file)) continue
-    for (const [, name = ''] of readFileSync(source + file, 'utf8').matchAll(/^export const (\w+): Protocol</gm)) {
-      const exports = (await import(builtScript(`packages/hearsay/src/${file.slice(0, -2)}js`))) as object
+  for (const file of globSync('packages/{hearsay,extras}/src/**/*.ts', {
+    cwd: inProject('.'),
+    ignore: '**/*.test.ts',
+  })) {
+    for (const [, name = ''] of readFileSync(inProject(file), 'utf8').matchAll(/^export const (\w+): Protocol</gm)) {
+      const exports = (await import(builtScript(`${file.slice(0, -2)}js`))) as object
       const protocol = Reflect.get(exports, name) as Protocol
       protocols.set(protocol.id, protocol)
     }

@@ -17,7 +17,7 @@ describe('docstring examples', () => {
 
   it.each(ENTRY_POINTS)('exist for the functions and classes of $specifier', ({ specifier, exported }) => {
     const required = exported.filter(([, { kind, isLayer }]) =>
-      specifier === 'hearsay/protocols' ? isLayer : kind === 'function' || kind === 'class',
+      specifier === 'hearsay/unstable' ? isLayer : kind === 'function' || kind === 'class',
     )
     expect(required).not.toEqual([])
     expect(required.filter(([, { hasExample }]) => !hasExample).map(([name]) => name)).toEqual([])

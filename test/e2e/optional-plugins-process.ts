@@ -1,7 +1,7 @@
 // A node with the four optional plugins. It publishes its name through each, and prints what it receives.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createNode } from 'hearsay'
-import { endpointState, gossipsub, relay, rumor } from 'hearsay/plugins'
+import { endpointState, gossipsub, relay, rumor } from 'hearsay-extras'
 
 const [name = '', ...join] = process.argv.slice(2)
 const node = await createNode({

@@ -1,3 +1,4 @@
+import { MsgpackReader } from 'hearsay-common/msgpack'
 import { CHECKSUM, CHECKSUM_SIZE } from '../../packages/hearsay/src/codec/frame/checksum.ts'
 import { COMPOUND, readCompound } from '../../packages/hearsay/src/codec/frame/compound.ts'
 import { COMPRESS, COMPRESS_BODY } from '../../packages/hearsay/src/codec/frame/compression.ts'
@@ -9,7 +10,6 @@ import {
   USER_HEADER,
 } from '../../packages/hearsay/src/codec/memberlist/bodies.ts'
 import { WIRE_IDS } from '../../packages/hearsay/src/codec/memberlist/message-ids.ts'
-import { MsgpackReader } from '../../packages/hearsay/src/codec/msgpack/reader.ts'
 
 const LIMIT = 1 << 26
 const VERSIONS = 6

@@ -1,6 +1,10 @@
+import { randomInt, Rng } from 'hearsay-common'
 import { COMMANDS } from '../../packages/agent/src/rpc/commands.ts'
 import { RequestReader } from '../../packages/agent/src/rpc/request-reader.ts'
-import { randomInt, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { RpcFrameReader } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-frames.ts'
+import { decodeRpc } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-reader.ts'
+import { sizeOfRpc } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-size.ts'
+import { encodeRpc } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-writer.ts'
 import {
   coordinateCodec,
   PacketCodec,
@@ -11,10 +15,6 @@ import {
 } from '../../packages/hearsay/src/codec/index.ts'
 import { AddressBook, type Message, PACKET, type Packet } from '../../packages/hearsay/src/core/index.ts'
 import { ALERTMANAGER_PARTS } from '../../packages/hearsay/src/features/alertmanager/protocol/codec/part-format.ts'
-import { RpcFrameReader } from '../../packages/hearsay/src/features/gossipsub/protocol/codec/rpc-frames.ts'
-import { decodeRpc } from '../../packages/hearsay/src/features/gossipsub/protocol/codec/rpc-reader.ts'
-import { sizeOfRpc } from '../../packages/hearsay/src/features/gossipsub/protocol/codec/rpc-size.ts'
-import { encodeRpc } from '../../packages/hearsay/src/features/gossipsub/protocol/codec/rpc-writer.ts'
 import { type Ack, SWIM_TAGS } from '../../packages/hearsay/src/membership/swim/messages.ts'
 import { heapInUse } from '../support/heap.ts'
 import { ipcRequests } from '../vectors/check-ipc-vectors.ts'

@@ -1,7 +1,6 @@
 import fc from 'fast-check'
+import { Rng, varintLength, VarintReader, writeVarint } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../packages/hearsay/src/base/rng.ts'
-import { VarintReader, varintLength, writeVarint } from '../../packages/hearsay/src/base/varint.ts'
 import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { Envelope } from '../../packages/hearsay/src/core/protocol.ts'
 import type { Network, Socket } from '../../packages/hearsay/src/host/network.ts'

@@ -1,7 +1,7 @@
-import type { NodeOptions } from '../../packages/hearsay/src/platform/options.ts'
-import type { NodeWarning } from '../../packages/hearsay/src/base/errors.ts'
+import type { NodeWarning } from 'hearsay-common'
 import type { Plugin } from '../../packages/hearsay/src/node/plugin.ts'
 import { createNode, openNode } from '../../packages/hearsay/src/platform/create-node.ts'
+import type { NodeOptions } from '../../packages/hearsay/src/platform/options.ts'
 import type { HearsayNode } from '../../packages/hearsay/src/plugins/plan-node.ts'
 import { waitUntil } from '../support/wait-until.ts'
 

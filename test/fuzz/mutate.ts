@@ -1,5 +1,5 @@
+import { randomInt, type Rng } from 'hearsay-common'
 import { crc32 } from '../../packages/hearsay/src/codec/frame/crc32.ts'
-import { randomInt, type Rng } from '../../packages/hearsay/src/base/rng.ts'
 
 /** Lead bytes and lengths that often expose decoder bugs. */
 const EDGE_BYTES: readonly number[] = [

@@ -1,19 +1,22 @@
 import fc from 'fast-check'
+import { MsgpackWriter } from 'hearsay-common/msgpack'
+import { CLOCK_PROTOCOL, CLOCK_TAGS } from '../../packages/extras/src/clock/protocol.ts'
 import { Addresses } from '../../packages/hearsay/src/codec/memberlist/addresses.ts'
-import { MsgpackWriter } from '../../packages/hearsay/src/codec/msgpack/writer.ts'
-import { CLOCK_PROTOCOL, CLOCK_TAGS } from '../../packages/hearsay/src/features/clock/protocol.ts'
+import {
+  INVALIDATION_PROTOCOL,
+  INVALIDATION_TAGS,
+} from '../../packages/hearsay/src/features/cache/protocol/messages.ts'
+import { CATALOG_PROTOCOL, CATALOG_TAGS } from '../../packages/hearsay/src/features/catalog/protocol/protocol.ts'
 import {
   CONFIRM_PROTOCOL,
   CONFIRM_TAGS,
   digestOf,
 } from '../../packages/hearsay/src/features/cross-validation/protocol.ts'
-import { RPC_PROTOCOL } from '../../packages/hearsay/src/features/rpc/protocol.ts'
-import {
-  INVALIDATION_PROTOCOL,
-  INVALIDATION_TAGS,
-} from '../../packages/hearsay/src/features/cache/protocol/messages.ts'
 import { AUDIT_PROTOCOL, EVIDENCE_PROTOCOL } from '../../packages/hearsay/src/features/evidence/protocol/protocol.ts'
 import { QUARANTINE_PROTOCOL } from '../../packages/hearsay/src/features/reputation/protocol/protocol.ts'
+import { RING_PROTOCOL, RING_TAGS } from '../../packages/hearsay/src/features/ring/protocol/protocol.ts'
+import { RPC_PROTOCOL } from '../../packages/hearsay/src/features/rpc/protocol.ts'
+import { TUNNEL_PROTOCOL, TUNNEL_TAGS } from '../../packages/hearsay/src/transport/tunnel-protocol.ts'
 import * as protocols from '../../packages/hearsay/src/unstable.ts'
 import {
   AGGREGATION_PROTOCOL,
@@ -49,9 +52,6 @@ import {
   readEnvelope,
   writeEnvelope,
 } from '../../packages/hearsay/src/unstable.ts'
-import { RING_PROTOCOL, RING_TAGS } from '../../packages/hearsay/src/features/ring/protocol/protocol.ts'
-import { CATALOG_PROTOCOL, CATALOG_TAGS } from '../../packages/hearsay/src/features/catalog/protocol/protocol.ts'
-import { TUNNEL_PROTOCOL, TUNNEL_TAGS } from '../../packages/hearsay/src/transport/tunnel-protocol.ts'
 import { CYCLON_TAGS } from '../../packages/lab/src/protocols/cyclon/messages.ts'
 import { CYCLON_PROTOCOL } from '../../packages/lab/src/protocols/cyclon/protocol.ts'
 import { EAGER_PUSH_TAGS } from '../../packages/lab/src/protocols/eager-push/messages.ts'
@@ -64,7 +64,7 @@ import { STAR_TAGS } from '../../packages/lab/src/protocols/star/messages.ts'
 import { STAR_PROTOCOL } from '../../packages/lab/src/protocols/star/protocol.ts'
 import { ARBITRARY_BOOK, ARBITRARY_PEERS } from './arbitrary-messages.ts'
 
-/** The protocols of `hearsay/protocols`, the plugins and the lab. */
+/** The protocols of `hearsay/unstable`, the plugins and the lab. */
 export const BUILT_IN_PROTOCOLS: readonly Protocol[] = [
   ...Object.entries(protocols)
     .filter(([name, value]) => name.endsWith('_PROTOCOL') && typeof value === 'object')

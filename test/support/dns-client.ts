@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { type Answer, type DecodedPacket, decode, encode, type Question, RECURSION_DESIRED } from 'dns-packet'
-import { parseAddress } from '../../packages/hearsay/src/base/address.ts'
+import { parseAddress } from 'hearsay-common'
 
 /** A DNS query. */
 export interface DnsQuestion {

@@ -1,5 +1,5 @@
+import { randomInt, Rng, sampleItems } from 'hearsay-common'
 import type { Change, Row, Table } from '../../examples/keep-two-tables-equal/table.ts'
-import { randomInt, sampleItems, Rng } from '../../packages/hearsay/src/base/rng.ts'
 
 /** The number of ways in which a row can diverge. */
 export const DRIFTS = 7

@@ -1,6 +1,6 @@
-import { randomInt, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
-import { RANDOM_FAULTS, randomSchedule } from '../../packages/hearsay/src/sim/index.ts'
+import { deriveSeed, randomInt, Rng } from 'hearsay-common'
 import type { Fault, FaultSchedule } from '../../packages/hearsay/src/sim/faults/fault.ts'
+import { RANDOM_FAULTS, randomSchedule } from '../../packages/hearsay/src/sim/index.ts'
 
 /** The cluster and the random faults of a seed, for the checks of single protocols. */
 export interface Plan {

@@ -1,10 +1,9 @@
-import { toHex } from '../../packages/hearsay/src/base/hex.ts'
-import { Rng } from '../../packages/hearsay/src/base/rng.ts'
-import { ItemSet } from '../../packages/hearsay/src/features/reconcile/items/item-set.ts'
-import type { Item } from '../../packages/hearsay/src/features/reconcile/items/item.ts'
-import type { Difference, Initiator, Responder } from '../../packages/hearsay/src/features/reconcile/protocol.ts'
-import { CodedSet } from '../../packages/hearsay/src/features/reconcile/rateless/coded-set.ts'
-import { Reconciler } from '../../packages/hearsay/src/features/reconcile/reconciler.ts'
+import { Rng, toHex } from 'hearsay-common'
+import { ItemSet } from '../../packages/extras/src/reconcile/items/item-set.ts'
+import type { Item } from '../../packages/extras/src/reconcile/items/item.ts'
+import type { Difference, Initiator, Responder } from '../../packages/extras/src/reconcile/protocol.ts'
+import { CodedSet } from '../../packages/extras/src/reconcile/rateless/coded-set.ts'
+import { Reconciler } from '../../packages/extras/src/reconcile/reconciler.ts'
 
 /** The key that all sides of a reconciliation share. */
 export const SHARED_KEY: Uint8Array = new Uint8Array(16).fill(7)

@@ -1,14 +1,14 @@
 import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { TopicMessageEvent } from '../../packages/hearsay/src/core/ports.ts'
 import { RecordingEnv, type RecordingOptions } from '../../packages/hearsay/src/core/recording-env.ts'
-import { GossipSub, type GossipSubConfig } from '../../packages/hearsay/src/features/gossipsub/protocol/gossip-sub.ts'
-import { unsignedPolicy } from '../../packages/hearsay/src/features/gossipsub/protocol/message-policies.ts'
+import { GossipSub, type GossipSubConfig } from '../../packages/extras/src/gossipsub/protocol/gossip-sub.ts'
+import { unsignedPolicy } from '../../packages/extras/src/gossipsub/protocol/message-policies.ts'
 import {
   type Control,
   PUBSUB_TAGS,
   type PubSubMessage,
   type Rpc,
-} from '../../packages/hearsay/src/features/gossipsub/protocol/messages.ts'
+} from '../../packages/extras/src/gossipsub/protocol/messages.ts'
 
 /** GossipSub node 0 with neighbors 1, 2, 3, …. Records the messages that it sends and the events that it emits. */
 export class PubSubNode {

@@ -1,16 +1,16 @@
+import { encodeUtf8 } from 'hearsay-common'
 import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
 import { type Message, PACKET, type Packet } from '../../packages/hearsay/src/core/message.ts'
 import { RecordingEnv } from '../../packages/hearsay/src/core/recording-env.ts'
 import { Stack } from '../../packages/hearsay/src/core/stack.ts'
+import type { SerfUserEvent } from '../../packages/hearsay/src/membership/serf/events.ts'
 import { SERF_TAGS } from '../../packages/hearsay/src/membership/serf/messages.ts'
-import { encodeUtf8 } from '../../packages/hearsay/src/base/utf8.ts'
+import { SERF_DEFAULTS, type SerfOptions } from '../../packages/hearsay/src/membership/serf/options.ts'
+import { Serf } from '../../packages/hearsay/src/membership/serf/serf.ts'
 import { type Ack, type Ping, SWIM_TAGS } from '../../packages/hearsay/src/membership/swim/messages.ts'
 import { swimOptions } from '../../packages/hearsay/src/membership/swim/options.ts'
 import { Swim } from '../../packages/hearsay/src/membership/swim/swim.ts'
 import { SERF_VERSIONS } from '../../packages/hearsay/src/membership/swim/versions.ts'
-import type { SerfUserEvent } from '../../packages/hearsay/src/membership/serf/events.ts'
-import { SERF_DEFAULTS, type SerfOptions } from '../../packages/hearsay/src/membership/serf/options.ts'
-import { Serf } from '../../packages/hearsay/src/membership/serf/serf.ts'
 
 export const NOTHING: Uint8Array = new Uint8Array(0)
 

@@ -1,5 +1,5 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
-import { writeMessageField, writeTextField, writeVarintField } from '../../packages/hearsay/src/codec/protobuf.ts'
+import { writeMessageField, writeTextField, writeVarintField } from 'hearsay-common/protobuf'
 
 /** The fields of a silence that tests vary. */
 export interface TestSilence {

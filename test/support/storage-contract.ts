@@ -1,5 +1,5 @@
+import { randomInt, Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { randomInt, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { RecordStorage, StorageWrite } from '../../packages/hearsay/src/core/record-storage.ts'
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text))

@@ -3,25 +3,22 @@ import {
   decodePublicKey,
   keyInPeerId,
   peerIdFromKey,
-} from '../../packages/hearsay/src/features/gossipsub/protocol/codec/peer-identity.ts'
-import { decodeRpc } from '../../packages/hearsay/src/features/gossipsub/protocol/codec/rpc-reader.ts'
-import { encodeMessage, encodeRpc } from '../../packages/hearsay/src/features/gossipsub/protocol/codec/rpc-writer.ts'
+} from '../../packages/extras/src/gossipsub/protocol/codec/peer-identity.ts'
+import { decodeRpc } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-reader.ts'
+import { encodeMessage, encodeRpc } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-writer.ts'
 import {
   signed,
   signedBytes,
   validateSigned,
-} from '../../packages/hearsay/src/features/gossipsub/protocol/codec/signed-messages.ts'
-import {
-  anonymous,
-  type MessagePolicy,
-} from '../../packages/hearsay/src/features/gossipsub/protocol/message-policies.ts'
+} from '../../packages/extras/src/gossipsub/protocol/codec/signed-messages.ts'
+import { anonymous, type MessagePolicy } from '../../packages/extras/src/gossipsub/protocol/message-policies.ts'
 import {
   type Control,
   type IdList,
   PUBSUB_TAGS,
   type PubSubMessage,
   type Rpc,
-} from '../../packages/hearsay/src/features/gossipsub/protocol/messages.ts'
+} from '../../packages/extras/src/gossipsub/protocol/messages.ts'
 import { ed25519Signer, verifySignature } from '../support/libp2p-signer.ts'
 import { readVectors } from './read-vectors.ts'
 

@@ -1,4 +1,4 @@
-import { encodeResponse } from '../../packages/agent/src/rpc/encode-response.ts'
+import { type GoCodec, MsgpackReader } from 'hearsay-common/msgpack'
 import {
   RESPONSE_HEADER,
   RESPONSE_RECORD,
@@ -8,9 +8,8 @@ import {
   USER_RECORD,
 } from '../../packages/agent/src/rpc/bodies.ts'
 import { COMMANDS } from '../../packages/agent/src/rpc/commands.ts'
+import { encodeResponse } from '../../packages/agent/src/rpc/encode-response.ts'
 import { RequestReader, type RpcRequest } from '../../packages/agent/src/rpc/request-reader.ts'
-import type { GoCodec } from '../../packages/hearsay/src/codec/msgpack/go-codecs.ts'
-import { MsgpackReader } from '../../packages/hearsay/src/codec/msgpack/reader.ts'
 import { readVectors } from './read-vectors.ts'
 import { difference, fromHex, toHex, type Tree } from './vector-files.ts'
 

@@ -1,4 +1,4 @@
-import { AddressBook, type Message, PACKET, packet, type Packet } from '../../packages/hearsay/src/core/index.ts'
+import type { GoCodec } from 'hearsay-common/msgpack'
 import {
   PacketCodec,
   StreamCodec,
@@ -7,13 +7,13 @@ import {
   type WireOptions,
 } from '../../packages/hearsay/src/codec/index.ts'
 import * as swim from '../../packages/hearsay/src/codec/memberlist/bodies.ts'
-import type { GoCodec } from '../../packages/hearsay/src/codec/msgpack/go-codecs.ts'
 import { PUSH_PULL_NODE } from '../../packages/hearsay/src/codec/memberlist/bodies.ts'
+import { AddressBook, type Message, PACKET, packet, type Packet } from '../../packages/hearsay/src/core/index.ts'
 import { SERF_CODECS, SWIM_CODECS } from './check-structs.ts'
 import type { StructCheck } from './check-structs.ts'
 import { count } from './count.ts'
-import { fromHex, toHex, type Tree, type Vector } from './vector-files.ts'
 import { vectorCipher } from './vector-cipher.ts'
+import { fromHex, toHex, type Tree, type Vector } from './vector-files.ts'
 
 /** Recorded inputs that no real node sends and that our codec rejects. */
 const EXPECTED_REJECTIONS: Readonly<Record<string, string>> = {

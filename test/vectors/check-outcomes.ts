@@ -1,4 +1,4 @@
-import { AddressBook } from '../../packages/hearsay/src/core/index.ts'
+import { type GoCodec, mapOf, MsgpackReader, text } from 'hearsay-common/msgpack'
 import {
   PacketCodec,
   StreamCodec,
@@ -7,12 +7,10 @@ import {
   type WireOptions,
 } from '../../packages/hearsay/src/codec/index.ts'
 import * as swim from '../../packages/hearsay/src/codec/memberlist/bodies.ts'
-import { mapOf } from '../../packages/hearsay/src/codec/msgpack/containers.ts'
-import { type GoCodec, text } from '../../packages/hearsay/src/codec/msgpack/go-codecs.ts'
-import { MsgpackReader } from '../../packages/hearsay/src/codec/msgpack/reader.ts'
 import * as serf from '../../packages/hearsay/src/codec/serf/bodies.ts'
-import { difference, fromHex, loadOutcomeCases, type OutcomeCase } from './vector-files.ts'
+import { AddressBook } from '../../packages/hearsay/src/core/index.ts'
 import { vectorCipher } from './vector-cipher.ts'
+import { difference, fromHex, loadOutcomeCases, type OutcomeCase } from './vector-files.ts'
 
 /** The codec's results for the cases in accept-reject.json. */
 export interface OutcomeResult {

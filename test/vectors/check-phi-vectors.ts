@@ -1,4 +1,4 @@
-import { log10UpperTail } from '../../packages/hearsay/src/base/normal-tail.ts'
+import { log10UpperTail } from 'hearsay-common'
 import { AkkaPhiAccrual } from '../../packages/hearsay/src/membership/detection/phi/akka-phi-accrual.ts'
 import { ArrivalWindow } from '../../packages/hearsay/src/membership/detection/phi/arrival-window.ts'
 import { CassandraPhiAccrual } from '../../packages/hearsay/src/membership/detection/phi/cassandra-phi-accrual.ts'

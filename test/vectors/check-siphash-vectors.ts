@@ -1,6 +1,6 @@
-import { SipHash } from '../../packages/hearsay/src/base/siphash.ts'
+import { SipHash } from 'hearsay-common'
+import { ShortIds } from '../../packages/extras/src/relay/protocol/batch/short-ids.ts'
 import { WireError } from '../../packages/hearsay/src/codec/index.ts'
-import { ShortIds } from '../../packages/hearsay/src/features/relay/protocol/batch/short-ids.ts'
 import {
   decodeCompactBlock,
   decodeIndexes,

@@ -1,3 +1,4 @@
+import { encodeValue, type GoCodec, MsgpackReader } from 'hearsay-common/msgpack'
 import { CHECKSUM_SIZE, skipChecksum } from '../../packages/hearsay/src/codec/frame/checksum.ts'
 import { readCompound } from '../../packages/hearsay/src/codec/frame/compound.ts'
 import { COMPRESS_BODY } from '../../packages/hearsay/src/codec/frame/compression.ts'
@@ -5,13 +6,10 @@ import { LzwDecoder } from '../../packages/hearsay/src/codec/frame/lzw-decoder.t
 import { LzwEncoder } from '../../packages/hearsay/src/codec/frame/lzw-encoder.ts'
 import { decodeTags, encodeTags } from '../../packages/hearsay/src/codec/index.ts'
 import * as swim from '../../packages/hearsay/src/codec/memberlist/bodies.ts'
-import type { GoCodec } from '../../packages/hearsay/src/codec/msgpack/go-codecs.ts'
-import { MsgpackReader } from '../../packages/hearsay/src/codec/msgpack/reader.ts'
-import { encodeValue } from '../../packages/hearsay/src/codec/msgpack/struct.ts'
 import * as serf from '../../packages/hearsay/src/codec/serf/bodies.ts'
 import { count } from './count.ts'
-import { bytesOf, difference, fromHex, toHex, type Tree, type Vector } from './vector-files.ts'
 import { vectorCipher } from './vector-cipher.ts'
+import { bytesOf, difference, fromHex, toHex, type Tree, type Vector } from './vector-files.ts'
 
 /** The codec for each memberlist message type. */
 export const SWIM_CODECS: Readonly<Record<number, GoCodec<unknown>>> = asCodecs({

@@ -1,6 +1,6 @@
+import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
 import type { Message } from '../../packages/hearsay/src/core/message.ts'
 import type { MembershipEvent, MemberView } from '../../packages/hearsay/src/core/ports.ts'
-import { encodeUtf8, decodeUtf8 } from '../../packages/hearsay/src/base/utf8.ts'
 import { Awareness } from '../../packages/hearsay/src/membership/swim/awareness.ts'
 import { BroadcastQueue } from '../../packages/hearsay/src/membership/swim/broadcast-queue.ts'
 import {

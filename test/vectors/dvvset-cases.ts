@@ -2,7 +2,7 @@ import { CausalContext } from '../../packages/hearsay/src/replication/clocks/cau
 import { HybridClock } from '../../packages/hearsay/src/replication/clocks/hybrid-clock.ts'
 import { DotStore } from '../../packages/hearsay/src/features/crdt/protocol/types/dot-store.ts'
 import { MvRegister } from '../../packages/hearsay/src/features/crdt/protocol/types/mv-register.ts'
-import type { PlainValue } from '../../packages/hearsay/src/base/encoding/plain-value.ts'
+import type { PlainValue } from '../../packages/hearsay/src/codec/plain-value.ts'
 import { type Compare, replicaFactory, type Counts, countsOf } from './crdt-traces.ts'
 
 /** A dotted version vector set: each replica's event count and its latest values, newest first. */

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { isUint8Array } from 'node:util/types'
-import { encodeUtf8 } from '../../packages/hearsay/src/base/utf8.ts'
+import { encodeUtf8 } from 'hearsay-common'
 import { inProject } from '../support/project.ts'
 import { readVectors } from './read-vectors.ts'
 

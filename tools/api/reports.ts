@@ -20,7 +20,7 @@ interface EntryPoint {
  * A type that a signature uses but that its entry point does not export is listed once, without `export`.
  */
 export function buildReports(root: string): Map<string, string> {
-  const entries = ['hearsay', 'agent', 'lab'].flatMap((name) => entryPointsOf(join(root, 'packages', name)))
+  const entries = ['hearsay', 'extras', 'agent', 'lab'].flatMap((name) => entryPointsOf(join(root, 'packages', name)))
   const declarations = extract(entries)
   const listed = new Set(declarations.flat().flatMap((text) => /^export ([^]*)/.exec(text)?.[1] ?? []))
   return new Map(

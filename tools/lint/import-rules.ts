@@ -3,7 +3,8 @@ import { FIRST_IMPURE_RANK, featureOf, rankedPart, rankOf } from './ranks.ts'
 import type { Rule } from './rule.ts'
 
 /** Packages that only compute: no I/O, clock or randomness. */
-const PURE_PACKAGES = /^(?:@noble\/hashes\/|@bufbuild\/protobuf\/wire$|hearsay\/(?:protocols|internal\/base)$)/
+const PURE_PACKAGES =
+  /^(?:@noble\/hashes\/|@bufbuild\/protobuf\/wire$|hearsay\/core$|hearsay(?:-extras)?\/unstable$|hearsay-common(?:\/msgpack|\/protobuf)?$)/
 
 const STUDY = /^packages\/lab\/src\/studies\/[^/]+\//
 /** The code that runs studies and reads their data. It is not part of any study's application. */

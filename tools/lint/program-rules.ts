@@ -60,7 +60,7 @@ export const programRules: readonly Rule[] = [
     ['--check'],
     'if that is intended, run npm run api',
   ),
-  ...['hearsay', 'agent', 'lab'].map((folder) =>
+  ...['hearsay', 'extras', 'agent', 'lab'].map((folder) =>
     programRule(
       'publint',
       `the exports of packages/${folder} are valid`,

@@ -5,7 +5,10 @@
  * docs/internals/architecture.md.
  */
 const RANKS: Readonly<Record<string, number>> = {
-  'hearsay/base': -1,
+  common: 0,
+  'common/io': 4,
+  'common/node': 5,
+
   'hearsay/core': 0,
   'hearsay/membership': 1,
   'hearsay/replication/clocks': 1,
@@ -13,7 +16,6 @@ const RANKS: Readonly<Record<string, number>> = {
   'hearsay/codec': 2,
   'hearsay/replication/*/protocol': 3,
   'hearsay/features/*/protocol': 3,
-  'hearsay/features/reconcile': 3,
   'hearsay/host': 4,
   'hearsay/transport': 5,
   'hearsay/node': 6,
@@ -26,7 +28,14 @@ const RANKS: Readonly<Record<string, number>> = {
   'hearsay/adapters': 11,
   'hearsay/index.ts': 12,
   'hearsay/internal.ts': 12,
+  'hearsay/plugin-api.ts': 12,
   'hearsay/unstable.ts': 12,
+
+  'extras/*/protocol': 3,
+  'extras/reconcile': 3,
+  'extras/*': 9,
+  'extras/index.ts': 12,
+  'extras/unstable.ts': 12,
 
   agent: 4,
   'agent/cli': 5,
@@ -53,7 +62,7 @@ export const FIRST_IMPURE_RANK = 4
 
 /** The impure folders that must still run in a browser and in virtual time, so they use a `Host` instead of Node.js. */
 export const PORTABLE: RegExp =
-  /^packages\/hearsay\/src\/(?:host|transport|node|plugin-api|replication|features|plugins|testing)\//
+  /^packages\/(?:common\/src\/io|extras\/src|hearsay\/src\/(?:host|transport|node|plugin-api|replication|features|plugins|testing))\//
 
 /** Returns the ranked folder that contains a file, such as `hearsay/features/ring`, or undefined if there is none. */
 export function rankedPart(path: string): string | undefined {

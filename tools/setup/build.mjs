@@ -9,7 +9,7 @@ import { EXPORTS, entriesOf } from './entries.mjs'
 import { log } from './log.mjs'
 import { at, hashFiles, listFiles, ROOT, readIfExists, replaceFile } from './root.mjs'
 
-const PACKAGE_SOURCES = ['packages/hearsay/src', 'packages/agent/src', 'packages/lab/src']
+const PACKAGE_SOURCES = ['common', 'hearsay', 'extras', 'agent', 'lab'].map((folder) => `packages/${folder}/src`)
 const BUILD_INPUTS = [
   'package-lock.json',
   'tsconfig.json',
@@ -19,7 +19,10 @@ const BUILD_INPUTS = [
 ]
 /** Where tsconfig.dist.json writes the declarations of all packages. */
 const DECLARATIONS = at('node_modules/.cache/hearsay/types')
-/** Bundled into the library, which needs only this small part of a package of 2 MB. */
+/** Private, and bundled into every package. */
+const COMMON = 'hearsay-common'
+const ERROR_CLASSES = at('packages/common/src/error-classes.ts')
+/** Bundled into the libraries, which need only this small part of a package of 2 MB. */
 const PROTOBUF_WIRE = '@bufbuild/protobuf/wire'
 const HASHES = '@noble/hashes'
 /** Bundled into the programs, which use a tenth of it. The rest would stay in their memory. */
@@ -36,11 +39,11 @@ const ASCII_ONLY = {
 }
 
 const TARGETS = {
-  /** The three packages, as they are published. */
+  /** The four packages, as they are published. */
   packages: {
     folders: [...PACKAGE_SOURCES, 'packages/web/src'],
     inputs: /(?<!\.test|\.d)\.(?:tsx?|css|html|svg)$/,
-    outputs: ['packages/hearsay/dist', 'packages/agent/dist', 'packages/lab/dist'],
+    outputs: ['hearsay', 'extras', 'agent', 'lab'].map((folder) => `packages/${folder}/dist`),
     build: buildPackages,
   },
   /** One JavaScript file per source file, for the checks, benchmarks and child processes that Node runs directly. */
@@ -81,32 +84,33 @@ async function buildPackages(sources) {
   rmSync(DECLARATIONS, { recursive: true, force: true })
   const code = await runChild(process.execPath, [at('node_modules/typescript/bin/tsc'), '-p', 'tsconfig.dist.json'])
   if (code !== 0) throw new Error('the type declarations could not be generated; see the errors above')
-  await buildLibrary(sources)
+  const { esm, cjs } = await buildLibrary('hearsay', 'hearsay', [PROTOBUF_WIRE, HASHES], sources)
+  guardPeer(esm, cjs, { entry: 'yjs', peer: 'yjs', name: 'YjsDocument' })
+  guardPeer(esm, cjs, { entry: 'socket.io', peer: 'socket.io-adapter', name: 'createAdapter' })
+  await buildLibrary('extras', 'hearsay-extras', [PROTOBUF_WIRE], sources)
   await buildProgram('agent', 'hearsay-agent', sources)
   await buildProgram('lab', 'hearsay-lab', sources)
   await buildWeb()
 }
 
 /** ESM and CommonJS builds share one set of declarations, so that a type is the same type under both. */
-async function buildLibrary(sources) {
-  const entries = entriesOf('hearsay')
-  const [esm, cjs] = [at('packages/hearsay/dist/esm'), at('packages/hearsay/dist/cjs')]
-  await bundle(entries, { dir: esm, format: 'esm' })
+async function buildLibrary(folder, packageName, bundled, sources) {
+  const entries = entriesOf(packageName)
+  const [esm, cjs] = ['esm', 'cjs'].map((format) => at('packages', folder, 'dist', format))
+  await bundle(packageName, entries, { dir: esm, format: 'esm' })
   // Jest cannot run import() without an experimental flag, so the CommonJS build loads optional peers with require().
-  await bundle(entries, { dir: cjs, format: 'cjs', dynamicImportInCjs: false, sourcemap: false })
+  await bundle(packageName, entries, { dir: cjs, format: 'cjs', dynamicImportInCjs: false, sourcemap: false })
   writeFileSync(join(cjs, 'package.json'), '{ "type": "commonjs" }\n')
   copyDeclarations(entries, cjs)
   for (const name of Object.keys(entries))
     writeFileSync(join(esm, `${name}.d.ts`), `export * from '../cjs/${name}.js'\n`)
-  guardPeer(esm, cjs, { entry: 'yjs', peer: 'yjs', name: 'YjsDocument' })
-  guardPeer(esm, cjs, { entry: 'socket.io', peer: 'socket.io-adapter', name: 'createAdapter' })
-  writeNotices(at('packages/hearsay/dist/THIRD_PARTY_NOTICES.txt'))
-  ignoreUnmappedSources(esm, sources)
+  writeNotices(folder, packageName, bundled)
+  ignoreUnmappedSources(at('packages', folder, 'src'), esm, sources)
+  return { esm, cjs }
 }
 
 /** The sources are published for the source maps, so the package leaves out those that no map refers to. */
-function ignoreUnmappedSources(dir, sources) {
-  const src = at('packages/hearsay/src')
+function ignoreUnmappedSources(src, dir, sources) {
   const maps = readdirSync(dir).filter((name) => name.endsWith('.map'))
   const mapped = new Set(
     maps.flatMap((name) => JSON.parse(readFileSync(join(dir, name), 'utf8')).sources.map((path) => join(dir, path))),
@@ -118,15 +122,20 @@ function ignoreUnmappedSources(dir, sources) {
   )
 }
 
-/** Copies the license headers of the bundled code. */
-function writeNotices(file) {
-  const folder = at('node_modules/@bufbuild/protobuf/dist/esm/wire')
-  const headers = ['binary-encoding.js', 'varint.js'].map((name) =>
-    /^(?:\/\/.*\n)+/.exec(readFileSync(join(folder, name), 'utf8'))[0].replace(/^\/\/ ?/gm, ''),
+/** Copies the licenses of the bundled code. */
+function writeNotices(folder, packageName, bundled) {
+  const read = (...path) => readFileSync(at('node_modules', ...path), 'utf8')
+  const header = (name) =>
+    /^(?:\/\/.*\n)+/.exec(read('@bufbuild/protobuf/dist/esm/wire', name))[0].replace(/^\/\/ ?/gm, '')
+  const terms = {
+    [PROTOBUF_WIRE]: ['binary-encoding.js', 'varint.js'].map(header).join('\n'),
+    [HASHES]: read(HASHES, 'LICENSE'),
+    [VALIBOT]: read(VALIBOT, 'LICENSE.md'),
+  }
+  const notices = bundled.map(
+    (name) => `${packageName} includes code from ${name}, under these terms.\n\n${terms[name]}`,
   )
-  const heading = (name) => `hearsay includes code from ${name}, under these terms.\n`
-  const license = readFileSync(at('node_modules', HASHES, 'LICENSE'), 'utf8')
-  writeFileSync(file, [heading(PROTOBUF_WIRE), ...headers, heading(HASHES), license].join('\n'))
+  writeFileSync(at('packages', folder, 'dist/THIRD_PARTY_NOTICES.txt'), notices.join('\n'))
 }
 
 /** A static import of a missing package fails before any of our code runs, so a small loader looks for the peer first. */
@@ -154,19 +163,26 @@ async function buildProgram(folder, packageName, sources) {
     .filter((file) => file.startsWith(`packages/${folder}/`) && file.endsWith('-worker.ts'))
     .map((file) => [basename(file, '.ts'), at(file)])
   const main = at('packages', folder, 'src/cli/main.ts')
-  await bundle({ ...entries, ...Object.fromEntries(workers), main }, { dir, format: 'esm' })
+  await bundle(packageName, { ...entries, ...Object.fromEntries(workers), main }, { dir, format: 'esm' })
   chmodSync(join(dir, 'main.js'), 0o755)
-  const license = readFileSync(at('node_modules', VALIBOT, 'LICENSE.md'), 'utf8')
-  writeFileSync(
-    join(dir, 'THIRD_PARTY_NOTICES.txt'),
-    `${packageName} includes code from ${VALIBOT}, under these terms.\n\n${license}`,
-  )
+  writeNotices(folder, packageName, [VALIBOT])
   copyDeclarations(entries, dir)
 }
 
 /** Bundles our own code; other dependencies stay imports. Source maps refer to `src/`, which is published too. */
-async function bundle(input, output) {
-  const isBundled = (id) => [PROTOBUF_WIRE, VALIBOT].includes(id) || id.startsWith(HASHES)
+async function bundle(packageName, input, output) {
+  const isBundled = (id) => [PROTOBUF_WIRE, VALIBOT].includes(id) || id.startsWith(HASHES) || id.startsWith(COMMON)
+  const resolveId = (id, importer = '') => {
+    if (id.startsWith(COMMON)) return EXPORTS[id]
+    const isErrorClasses = packageName !== 'hearsay' && join(dirname(importer), id) === ERROR_CLASSES
+    return isErrorClasses ? { id: '\0error-classes', moduleSideEffects: false } : null
+  }
+  const load = (id) => {
+    if (id !== '\0error-classes') return null
+    return `export { ${readFileSync(ERROR_CLASSES, 'utf8')
+      .match(/(?<=^export class )\w+/gm)
+      .join(', ')} } from 'hearsay/core'`
+  }
   // the variant for Node.js imports node:crypto, which a browser lacks
   const resolve = { alias: { [`${HASHES}/crypto`]: at('node_modules', HASHES, 'esm/crypto.js') } }
   await emit(
@@ -174,7 +190,7 @@ async function bundle(input, output) {
       input,
       external: (id) => !isBundled(id) && isPackage(id),
       resolve,
-      plugins: [ASCII_ONLY],
+      plugins: [{ name: COMMON, resolveId, load }, ASCII_ONLY],
       experimental: { attachDebugInfo: 'none' },
     },
     { chunkFileNames: 'chunk-[name]-[hash].js', sourcemapExcludeSources: true, comments: { jsdoc: false }, ...output },
@@ -186,7 +202,7 @@ async function bundle(input, output) {
 function shrinkSourceMap(file) {
   const map = JSON.parse(readFileSync(file, 'utf8'))
   const startsLine = ([, source, line], i, all) => i === 0 || source !== all[i - 1][1] || line !== all[i - 1][2]
-  const published = map.sources.filter((source) => !source.includes('node_modules'))
+  const published = map.sources.filter((source) => /^(?:\.\.\/)+src\//.test(source))
   const indexes = map.sources.map((source) => published.indexOf(source))
   const reindex = ([column, source, ...rest]) => (indexes[source] >= 0 ? [column, indexes[source], ...rest] : [column])
   map.mappings = encode(decode(map.mappings).map((segments) => segments.filter(startsLine).map(reindex)))
@@ -230,19 +246,23 @@ function isPackage(id) {
 
 /** Copies the declarations that the entry points reach to `dir/types`, and writes one `NAME.d.ts` per entry point. */
 function copyDeclarations(entries, dir) {
-  const target = (source) => join(dir, 'types', relative(at('packages'), source).replace(/^\w+[\\/]src/, ''))
+  const target = (source) =>
+    join(dir, 'types', relative(at('packages'), source).replace(/^(?:(common)|\w+)[\\/]src/, '$1'))
+  const link = (from, source) => `./${relative(from, target(source)).replaceAll('\\', '/').replace(/\.ts$/, '.js')}`
   const reached = new Set(Object.values(entries))
   for (const source of reached) {
     const text = readFileSync(join(DECLARATIONS, relative(at('packages'), source)).replace(/\.ts$/, '.d.ts'), 'utf8')
-    const rewritten = text.replace(/(from |import\()(['"])(\.[^'"]+)\.ts\2/g, (_, keyword, quote, path) => {
-      reached.add(join(dirname(source), `${path}.ts`))
-      return `${keyword}${quote}${path}.js${quote}`
-    })
+    const rewritten = text.replace(
+      /(from |import\()(['"])(\.[^'"]+\.ts|hearsay-common[^'"]*)\2/g,
+      (_, keyword, quote, id) => {
+        const imported = EXPORTS[id] ?? join(dirname(source), id)
+        reached.add(imported)
+        return `${keyword}${quote}${link(dirname(target(source)), imported)}${quote}`
+      },
+    )
     mkdirSync(dirname(target(source)), { recursive: true })
     writeFileSync(target(source).replace(/\.ts$/, '.d.ts'), rewritten)
   }
-  for (const [name, source] of Object.entries(entries)) {
-    const path = relative(dir, target(source)).replaceAll('\\', '/').replace(/\.ts$/, '.js')
-    writeFileSync(join(dir, `${name}.d.ts`), `export * from './${path}'\n`)
-  }
+  for (const [name, source] of Object.entries(entries))
+    writeFileSync(join(dir, `${name}.d.ts`), `export * from '${link(dir, source)}'\n`)
 }

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { TimingWheel } from '../../../packages/hearsay/src/base/timing-wheel.ts'
+import { TimingWheel } from 'hearsay-common'
 import { inProject } from '../../../test/support/project.ts'
 import { summarize } from '../../support/statistics.ts'
 

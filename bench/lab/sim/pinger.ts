@@ -1,4 +1,4 @@
-import { randomInt } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay-common'
 import type { Env, PeerId, TimerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { Layer } from '../../../packages/hearsay/src/core/layer.ts'
 import type { Message } from '../../../packages/hearsay/src/core/message.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { randomInt, Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomInt, Rng } from 'hearsay-common'
 import { quantile } from '../../../packages/lab/src/experiments/measure.ts'
 import { providePromiseMethods } from '../../../test/interop/gossipsub/promise-methods.ts'
 import { heapInUse } from '../../../test/support/heap.ts'

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { NodeWarning } from 'hearsay'
-import { certificateFindings, WarningRateLimiter } from 'hearsay/internal'
+import { WarningRateLimiter } from 'hearsay-common'
+import { certificateFindings } from 'hearsay-common/node'
 import { AgentAccess } from './access/agent-access.ts'
 import { logEvictions } from './clients/client-connection.ts'
 import { ConsulApi } from './consul/consul-api.ts'

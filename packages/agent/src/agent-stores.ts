@@ -7,8 +7,8 @@ import {
   type ReplicatedStore,
   type StoreInfo,
 } from 'hearsay'
+import { nearest } from 'hearsay-common'
 import { resolveCodec } from 'hearsay/internal'
-import { nearest } from 'hearsay/internal/base'
 import { RequestError } from './http/request-error.ts'
 import {
   hasLastingFolder,

@@ -2,15 +2,9 @@ import { createHash } from 'node:crypto'
 import { copyFile, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger, NodeOptions } from 'hearsay'
-import {
-  fileError,
-  hashKey,
-  NODE_FILES,
-  parseKey,
-  readKeyHistory,
-  readKeyringFile,
-  writeKeyringFile,
-} from 'hearsay/internal'
+import { fileError } from 'hearsay-common/io'
+import { NODE_FILES } from 'hearsay-common/node'
+import { hashKey, parseKey, readKeyHistory, readKeyringFile, writeKeyringFile } from 'hearsay/internal'
 
 /**
  * Returns the keyring file in a data directory, which is named after the configured keys. When they change, a keyring that

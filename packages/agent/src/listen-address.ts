@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { type HostPort, isLoopback, parseAddress, parseIp } from 'hearsay/internal/base'
+import { type HostPort, isLoopback, parseAddress, parseIp } from 'hearsay-common'
 import { DEFAULT_PORTS, type ListenSetting } from './default-address.ts'
 
 /**

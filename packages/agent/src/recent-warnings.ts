@@ -1,5 +1,5 @@
 import type { HearsayNode, NodeWarning } from 'hearsay'
-import { WarningRateLimiter } from 'hearsay/internal'
+import { WarningRateLimiter } from 'hearsay-common'
 
 /** A warning with its time, in milliseconds since the Unix epoch. */
 export interface RecentWarning extends NodeWarning {

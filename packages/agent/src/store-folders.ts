@@ -1,8 +1,10 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { HearsayError } from 'hearsay'
-import { fileError, NODE_FILES, writeFileAtomically } from 'hearsay/internal'
-import { encodeUtf8, sha256, toHex } from 'hearsay/internal/base'
+import { encodeUtf8, toHex } from 'hearsay-common'
+import { fileError, writeFileAtomically } from 'hearsay-common/io'
+import { NODE_FILES } from 'hearsay-common/node'
+import { sha256 } from 'hearsay/core'
 
 /** The store names that are safe as folder names on every file system. */
 const SAFE_NAME = /^[a-z0-9_-][a-z0-9._-]{0,99}$/

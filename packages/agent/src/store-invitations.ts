@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import type { HearsayNode } from 'hearsay'
-import { sampleItems } from 'hearsay/internal/base'
+import { sampleItems } from 'hearsay-common'
 import { type Plugin, type PluginContext, rpc } from 'hearsay/plugins'
 
 const METHOD = 'hearsay.agent.open-store'

@@ -1,6 +1,15 @@
 /** Cluster membership, failure detection, pub/sub, replicated state and service discovery for Node.js, without a broker. */
-export { OptionError } from './base/option-error.ts'
-export type { Overrides } from './base/overrides.ts'
+export {
+  type ByteReader,
+  type ByteWriter,
+  type DurationStats,
+  type ExchangeStats,
+  HearsayError,
+  type HearsayErrorCode,
+  type NodeWarning,
+  OptionError,
+  type Overrides,
+} from 'hearsay-common'
 export { PLAIN_SWIM, PROFILES, type ProfileName, type SwimOptions } from './membership/swim/options.ts'
 export { SERF_DEFAULTS, type SerfOptions } from './membership/serf/options.ts'
 export type { AccrualDetectorStats } from './features/accrual/index.ts'
@@ -15,7 +24,6 @@ export { type Storm, STORM_DEFAULTS, type StormOptions, type StormSource } from 
 export type { LeaveOptions, LeaveResult, UnconfirmedState } from './node/leave.ts'
 export type { HearsayNode, NodeEvent, NodeEvents, NodeStats } from './plugins/plan-node.ts'
 export type { NodeOptions, Transport } from './platform/options.ts'
-export type { NodeWarning } from './base/errors.ts'
 export type { RemoveOptions, SendOptions, SendResult, UserEventDelivery } from './features/serf/serf-api.ts'
 export { coalesce } from './platform/coalesce.ts'
 export {
@@ -41,9 +49,7 @@ export type {
   PhiCurve,
   ProbeFailure,
 } from './features/diagnostics/history-api.ts'
-export type { DurationStats, ExchangeStats } from './base/duration-histogram.ts'
-export { HearsayError, type HearsayErrorCode } from './base/errors.ts'
-export type { BoundedStreamOptions } from './node/bounded-stream.ts'
+export type { BoundedStreamOptions } from 'hearsay-common/io'
 export type { EventStream, EventStreamOptions } from './node/event-stream.ts'
 export type { Gauge, GaugeOptions } from './features/aggregate/gauge.ts'
 export type { AggregationSettings } from './features/aggregate/gauges.ts'
@@ -104,7 +110,7 @@ export type {
   ReputationReport,
   ReputationStats,
 } from './features/reputation/index.ts'
-export type { TlsFiles } from './platform/tls/credentials.ts'
+export type { TlsFiles } from 'hearsay-common/node'
 export type { Topic } from './features/topics/topic.ts'
 export type {
   BroadcastStats,
@@ -173,14 +179,12 @@ export { LwwRegister } from './features/crdt/protocol/types/lww-register.ts'
 export { MvRegister } from './features/crdt/protocol/types/mv-register.ts'
 export { OrMap } from './features/crdt/protocol/types/or-map.ts'
 export { OrSet } from './features/crdt/protocol/types/or-set.ts'
-export { type PlainValue, PlainValueError } from './base/encoding/plain-value.ts'
+export { type PlainValue, PlainValueError } from './codec/plain-value.ts'
 export { PnCounter } from './features/crdt/protocol/types/pn-counter.ts'
 export { Stock } from './features/crdt/protocol/types/stock.ts'
 export { type Causality, VersionVector } from './replication/clocks/version-vector.ts'
 export { RETENTION_DEFAULTS, type RetentionOptions } from './features/topics/protocol/options.ts'
 export type { Aggregate, Estimate } from './features/aggregate/protocol/aggregates.ts'
-export type { ByteReader } from './base/encoding/byte-reader.ts'
-export type { ByteWriter } from './base/encoding/byte-writer.ts'
 export type { CausalContext, Dot } from './replication/clocks/causal-context.ts'
 export type { CausalType } from './features/crdt/protocol/types/causal-type.ts'
 export type { FetchStats, KeyDifference, LastWrite } from './features/store/protocol/replica/comparison.ts'

@@ -2,12 +2,6 @@
 // Not a public API.
 
 // Go's msgpack dialect and Serf's filters, for the agent's implementation of Serf's RPC protocol
-export { NO_ENTRIES, listOf, mapOf } from './codec/msgpack/containers.ts'
-export { type GoCodec, blob, bool, int, lamport, text, u16, u8 } from './codec/msgpack/go-codecs.ts'
-export { ObjectScanner } from './codec/msgpack/object-scanner.ts'
-export { MsgpackReader, NO_BYTES } from './codec/msgpack/reader.ts'
-export { type Struct, struct } from './codec/msgpack/struct.ts'
-export { MsgpackWriter } from './codec/msgpack/writer.ts'
 export { COORDINATE, type CoordinateBody } from './codec/serf/bodies.ts'
 export { coordinateBody } from './codec/serf/coordinates.ts'
 export { assertWithinStepLimit, compileExpression } from './features/serf/tag-expression.ts'
@@ -34,7 +28,6 @@ export { CatalogTable } from './features/catalog/table.ts'
 
 // Validation of configuration files, requests and scenarios without starting a node
 export { DEFAULT_LEAVE_TIMEOUT_MS } from './node/leave.ts'
-export { checkDelay, checkOptionTypes } from './node/option-types.ts'
 export { DIALECTS } from './node/settings.ts'
 export { type IdentityContents, checkIdentity, inspectIdentity } from './platform/identity.ts'
 export { TRANSPORTS, checkOptions } from './platform/options.ts'
@@ -44,37 +37,20 @@ export { MAX_PAYLOAD_BYTES } from './features/topics/protocol/messages.ts'
 export { validateStoreOptions } from './features/store/validate-options.ts'
 
 // Backup files, which the CLI reads and writes on its own machine
-export { NODE_FILES } from './platform/node-files.ts'
-export { fileChunks, readFileChunks, writeFileAtomically } from './host/file-chunks.ts'
 export { writeBackupFile } from './features/store/backup-file.ts'
 export { BackupDecoder } from './features/store/backup-format.ts'
 export { hasValue } from './features/store/protocol/replica/record.ts'
 
 // TLS files, for the agent's HTTPS port and its clients
-export { type Credentials, certificateFindings, readAuthorities, readCredentials } from './platform/tls/credentials.ts'
-export { WatchedFiles } from './platform/tls/watched-files.ts'
 
 // The budgets of the agent's ports
-export { socketShare } from './platform/file-limit.ts'
-export { HandshakeGate } from './platform/tls/handshake-gate.ts'
-export { type Slot, SocketBudget } from './transport/socket-budget.ts'
 
 // Keyring files, which the agent keeps in its data directory
 export { hashKey, readKeyHistory, readKeyringFile, writeKeyringFile } from './features/keys/keyring-file.ts'
 export { parseKey } from './transport/keyring.ts'
 
 // Runtime utilities
-export { fileError } from './host/file-error.ts'
-export { BoundedStream } from './node/bounded-stream.ts'
 export { resolveCodec } from './plugin-api/codec.ts'
-export { Waiters } from './plugin-api/waiters.ts'
-export { WarningRateLimiter } from './node/warning-rate-limiter.ts'
-export { NODE_CLOCK } from './platform/node-clock.ts'
-export { optionalDependencyError } from './platform/optional-dependency.ts'
-export type { ProgramFailure, ProgramResult } from './platform/programs/program-api.ts'
-export { ProcessGroup } from './platform/programs/process-group.ts'
-export { inheritedEnvironment, runProgram } from './platform/programs/run-program.ts'
-export { splitCommand } from './platform/programs/split-command.ts'
 export { checkFolder } from './platform/storage/check-folder.ts'
 export { LmdbStorage } from './platform/storage/lmdb-storage.ts'
 export { createFolder } from './platform/storage/lmdb-file.ts'

@@ -1,10 +1,10 @@
-// `hearsay/protocols`: the protocol layers as pure state machines, for use with `hearsay/sim` or your own runtime.
-// This API is lower-level than `createNode`, and may change in a minor release.
-export { sizeOfRpc } from './features/gossipsub/protocol/codec/rpc-size.ts'
+/**
+ * The raw protocol layers and the simulator, for `hearsay-lab`. **Unstable:** any release may change or remove them.
+ */
 export { coordinateCodec } from './codec/serf/coordinates.ts'
 export { simWire } from './codec/sim-wire.ts'
 export * from './core/index.ts'
-export { WrappedEnv } from './core/wrapped-env.ts'
+export * from './sim/index.ts'
 export { ArrivalWindow } from './membership/detection/phi/arrival-window.ts'
 export { addAccrual } from './membership/detection/phi/evidence/add-accrual.ts'
 export { ACCRUAL_DEFAULTS, accrualOptions, type AccrualOptions } from './membership/detection/phi/evidence/options.ts'
@@ -35,8 +35,7 @@ export type { ResumedEvent } from './features/topics/protocol/flow-control/event
 export { TopicFlowControl } from './features/topics/protocol/flow-control/flow-control.ts'
 export { FLOW_TAGS, type Pause } from './features/topics/protocol/flow-control/messages.ts'
 export { FLOW_PROTOCOL } from './features/topics/protocol/flow-control/protocol.ts'
-export type { CompactForm, PrefilledItem } from './features/relay/protocol/batch/batch.ts'
-export { MessageHistory } from './base/message-history.ts'
+export { MessageHistory } from 'hearsay-common'
 export { PLUMTREE_TAGS, type PlumtreeMessage } from './replication/overlay/protocol/plumtree/messages.ts'
 export {
   PLUMTREE_DEFAULTS,
@@ -45,53 +44,6 @@ export {
 } from './replication/overlay/protocol/plumtree/options.ts'
 export { Plumtree, type PlumtreeCounters } from './replication/overlay/protocol/plumtree/plumtree.ts'
 export { PLUMTREE_PROTOCOL } from './replication/overlay/protocol/plumtree/protocol.ts'
-export type { GossipSubCounters } from './features/gossipsub/protocol/counters.ts'
-export { GossipSub, type GossipSubConfig } from './features/gossipsub/protocol/gossip-sub.ts'
-export { unsignedPolicy } from './features/gossipsub/protocol/message-policies.ts'
-export { PUBSUB_TAGS, type Rpc } from './features/gossipsub/protocol/messages.ts'
-export {
-  GOSSIPSUB_DEFAULTS,
-  GOSSIPSUB_MODES,
-  type GossipSubModes,
-  gossipSubOptions,
-  type GossipSubOptions,
-} from './features/gossipsub/protocol/options.ts'
-export {
-  PEER_SCORE_DEFAULTS,
-  peerScoreOptions,
-  type PeerScoreOptions,
-  TOPIC_SCORE_DEFAULTS,
-  topicScoreOptions,
-  type TopicScoreOptions,
-} from './features/gossipsub/protocol/score-options.ts'
-export { subnets } from './features/gossipsub/protocol/subnets.ts'
-export {
-  type AnnounceCounters,
-  AnnounceRelay,
-  type AnnounceSetup,
-} from './features/relay/protocol/announce/announce-relay.ts'
-export {
-  ANNOUNCE_TAGS,
-  type AnnounceMessage,
-  type ReconciliationMessage,
-} from './features/relay/protocol/announce/messages.ts'
-export { ANNOUNCE_DEFAULTS, announceOptions, type AnnounceOptions } from './features/relay/protocol/announce/options.ts'
-export { type BatchCounters, BatchRelay, type BatchSetup } from './features/relay/protocol/batch/batch-relay.ts'
-export { BATCH_TAGS, type BatchEvent, type BatchMessage } from './features/relay/protocol/batch/messages.ts'
-export { BATCH_DEFAULTS, batchOptions, type BatchOptions } from './features/relay/protocol/batch/options.ts'
-export { RELAY_TAGS } from './features/relay/protocol/messages.ts'
-export { type Stem, STEM_TAGS } from './features/relay/protocol/stem/messages.ts'
-export { STEM_DEFAULTS, stemOptions, type StemOptions } from './features/relay/protocol/stem/options.ts'
-export { type StemCounters, StemRelay } from './features/relay/protocol/stem/stem-relay.ts'
-export { RUMOR_TAGS, type RumorFeedback, type RumorMessage } from './features/rumor/protocol/messages.ts'
-export {
-  RUMOR_DEFAULTS,
-  type RumorMode,
-  rumorOptions,
-  type RumorOptions,
-  type StopKind,
-} from './features/rumor/protocol/options.ts'
-export { Rumor, type RumorCounters } from './features/rumor/protocol/rumor.ts'
 export type { TopicCounters, TopicNode } from './features/topics/protocol/context.ts'
 export type { TopicEvent } from './features/topics/protocol/events.ts'
 export { TOPIC_TAGS, type TopicProtocolMessage } from './features/topics/protocol/messages.ts'
@@ -131,21 +83,6 @@ export type { PartFormat } from './features/alertmanager/protocol/state-entry.ts
 export { DIMENSIONS, distance, origin } from './membership/coordinates/coordinate.ts'
 export { Coordinates } from './membership/coordinates/coordinates.ts'
 export { Vivaldi } from './membership/coordinates/vivaldi.ts'
-export { EndpointGossip } from './features/endpoint-state/protocol/endpoint-gossip.ts'
-export type {
-  EndpointDownEvent,
-  EndpointEvent,
-  EndpointRemovedEvent,
-  EndpointUpEvent,
-  EndpointValueEvent,
-  GossipStartedEvent,
-} from './features/endpoint-state/protocol/events.ts'
-export { ENDPOINT_TAGS, type EndpointMessage } from './features/endpoint-state/protocol/messages.ts'
-export {
-  ENDPOINT_GOSSIP_DEFAULTS,
-  endpointGossipOptions,
-  type EndpointGossipOptions,
-} from './features/endpoint-state/protocol/options.ts'
 export type {
   LeaveDoneEvent,
   QueryAnswerEvent,
@@ -207,7 +144,6 @@ export { RENDEZVOUS_PROTOCOL } from './replication/rendezvous/protocol/protocol.
 export { Rendezvous } from './replication/rendezvous/protocol/rendezvous.ts'
 export { UniformSampler } from './replication/overlay/protocol/uniform-sampler.ts'
 export { View } from './replication/overlay/protocol/view.ts'
-export { type WeightedOptions, WeightedSampler } from './features/rumor/protocol/weighted-sampler.ts'
 export type { AggregatedEvent } from './features/aggregate/protocol/aggregates.ts'
 export { Aggregation, type QuantitySource } from './features/aggregate/protocol/aggregation.ts'
 export { AGGREGATION_TAGS, type AggregationMessage } from './features/aggregate/protocol/messages.ts'
@@ -218,10 +154,6 @@ export {
 } from './features/aggregate/protocol/options.ts'
 export { AGGREGATION_PROTOCOL } from './features/aggregate/protocol/protocol.ts'
 export { HybridClock } from './replication/clocks/hybrid-clock.ts'
-export { ID_BYTES } from './features/reconcile/items/item.ts'
-export { childBounds, childOf, CHILDREN, ROOT, type TreeNode } from './features/reconcile/merkle/tree-node.ts'
-export { CodedSymbols } from './features/reconcile/rateless/coded-symbols.ts'
-export { DifferenceDecoder } from './features/reconcile/rateless/difference-decoder.ts'
 export type {
   StoreClockSkewEvent,
   StoreEvent,
@@ -246,10 +178,6 @@ export type { CrdtReplicatorPorts } from './features/crdt/protocol/ports.ts'
 export type { CrdtReplicatorEvent } from './features/crdt/protocol/events.ts'
 export { type CrdtReplicatorMessage, VALUES_TAGS } from './features/crdt/protocol/messages.ts'
 export { VALUES_PROTOCOL } from './features/crdt/protocol/protocol.ts'
-export { PUBSUB_PROTOCOL } from './features/gossipsub/protocol/protocol.ts'
-export { ANNOUNCE_PROTOCOL, BATCH_PROTOCOL, STEM_PROTOCOL } from './features/relay/protocol/protocol.ts'
-export { RUMOR_PROTOCOL } from './features/rumor/protocol/protocol.ts'
-export { ENDPOINT_PROTOCOL } from './features/endpoint-state/protocol/protocol.ts'
 
 // Sharding
 export { RING_PROTOCOL } from './features/ring/protocol/protocol.ts'

@@ -71,7 +71,7 @@ export const VALID_LINES: readonly string[] = [
 /** The code that precedes the statements. */
 export const PRELUDE: readonly string[] = [
   "import { BoundedCounter, createNode, GCounter, HearsayError, type HearsayErrorCode } from 'hearsay'",
-  "import { rumor } from 'hearsay/plugins'",
+  "import { rumor } from 'hearsay-extras'",
   "import { virtualNetwork } from 'hearsay/testing'",
   'const node = await createNode()',
   'const net = virtualNetwork()',

@@ -1,8 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
-import type { Env, PeerId } from 'hearsay/protocols'
-import type { LayerFactory, Simulation, TraceMode } from 'hearsay/sim'
-import { hearsay, loadAgent, plugins, protocols, reconcile, simulator, testing } from './library.ts'
+import type { Env, LayerFactory, PeerId, Simulation, TraceMode } from 'hearsay/unstable'
+import { extras, hearsay, loadAgent, reconcile, testing, unstable } from './library.ts'
 
 /** Lets time pass while an example waits, and makes the other members produce what its loops wait for. */
 type Step = () => Promise<unknown>
@@ -27,12 +26,12 @@ export async function defineAmbient(source: string): Promise<Step> {
 }
 
 function defineSimulation(): void {
-  const { Heartbeats, Swim, swimOptions, UniformSampler } = protocols
+  const { Heartbeats, Swim, swimOptions, UniformSampler } = unstable
   const peers = [0, 1, 2, 3, 4] as PeerId[]
   let env: Env | undefined
   const createLayer: LayerFactory = (own) => new Heartbeats((env = own), peers)
   const createSimulation = (trace: TraceMode = 'full'): Simulation => {
-    const created = new simulator.Simulation({ seed: 1, trace })
+    const created = new unstable.Simulation({ seed: 1, trace })
     for (const _ of peers) created.addNode(createLayer)
     return created
   }
@@ -41,10 +40,10 @@ function defineSimulation(): void {
   const swim = new Swim(env as Env, swimOptions(), { node: 'web-1' })
   define({ sim, createLayer, createSimulation, env, peers, swim, sampler: new UniformSampler(swim) })
 
-  const schedule = simulator.randomSchedule(sim.faults, { nodes: 5, durationMs: 10_000, intensity: 20 })
+  const schedule = unstable.randomSchedule(sim.faults, { nodes: 5, durationMs: 10_000, intensity: 20 })
   const run = { commit: '1a2b3c4', seed: 1, options: {}, schedule, fingerprint: null, traceHash: sim.traceHash }
   writeFileSync('faults.json', JSON.stringify(schedule))
-  writeFileSync('run.json', simulator.stringifyReplayFile(simulator.createReplayFile(run)))
+  writeFileSync('run.json', unstable.stringifyReplayFile(unstable.createReplayFile(run)))
 }
 
 function defineSets(source: string): void {
@@ -91,7 +90,7 @@ async function defineNetwork(source: string): Promise<void> {
 }
 
 async function defineCluster(source: string): Promise<Step> {
-  const { clock, endpointState, gossipsub, mailbox, relay, rumor } = plugins
+  const { clock, endpointState, gossipsub, mailbox, relay, rumor } = extras
   const net = testing.virtualNetwork({ strict: source.includes('OPERATOR_KEY') })
   process.env['OPERATOR_KEY'] = net.operator.privateKey
   const names = ['web-1', 'db-1', 'web-2', 'web-3']

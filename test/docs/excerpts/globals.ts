@@ -2,11 +2,11 @@ import { createServer } from 'node:http'
 import * as os from 'node:os'
 import type { HearsayNode } from 'hearsay'
 import { waitUntil } from '../../support/wait-until.ts'
-import { hearsay, http, plugins } from './library.ts'
+import { extras, hearsay, http, plugins } from './library.ts'
 
 /** A node with the plugins that an excerpt may assume. */
 export type FullNode = HearsayNode<
-  ReturnType<(typeof plugins)['cache' | 'catalog' | 'mailbox' | 'ring' | 'singleton']>[]
+  ReturnType<(typeof plugins & typeof extras)['cache' | 'catalog' | 'mailbox' | 'ring' | 'singleton']>[]
 >
 
 /** The `node` that an excerpt assumes, and the other member of its cluster. */
@@ -27,7 +27,7 @@ export async function defineGlobals(source: string): Promise<Cluster | undefined
       new RegExp(`\\b${name}[.,)]`).test(source) && !new RegExp(`const ${name}\\b|{ ${name} }`).test(source)
     if (isUsed) Object.assign(globalThis, { [name]: await create() })
   }
-  const { mailbox, rumor, singleton } = plugins
+  const { mailbox, rumor, singleton } = { ...plugins, ...extras }
   const { signal } = new AbortController()
   Object.assign(globalThis, { createNode: hearsay.createNode, forwardToOwner: http.forwardToOwner })
   Object.assign(globalThis, { mailbox, rumor, singleton, os, signal, id: '42' })
@@ -51,7 +51,7 @@ export async function defineGlobals(source: string): Promise<Cluster | undefined
 }
 
 async function startNode(name: string, join: string[]): Promise<FullNode> {
-  const { cache, catalog, mailbox, ring, singleton } = plugins
+  const { cache, catalog, mailbox, ring, singleton } = { ...plugins, ...extras }
   const node = await hearsay.createNode({
     name,
     bind: '127.0.0.1:0',

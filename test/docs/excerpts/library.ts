@@ -13,14 +13,14 @@ export const http: typeof import('hearsay/http') = await load('hearsay/http')
 /** The built `hearsay/testing`. */
 export const testing: typeof import('hearsay/testing') = await load('hearsay/testing')
 
-/** The built `hearsay/sim`. */
-export const simulator: typeof import('hearsay/sim') = await load('hearsay/sim')
+/** The built `hearsay-extras`. */
+export const extras: typeof import('hearsay-extras') = await load('hearsay-extras')
 
-/** The built `hearsay/protocols`. */
-export const protocols: typeof import('hearsay/protocols') = await load('hearsay/protocols')
+/** The built `hearsay/unstable`. */
+export const unstable: typeof import('hearsay/unstable') = await load('hearsay/unstable')
 
-/** The built `hearsay/reconcile`. */
-export const reconcile: typeof import('hearsay/reconcile') = await load('hearsay/reconcile')
+/** The built `hearsay-extras/reconcile`. */
+export const reconcile: typeof import('hearsay-extras/reconcile') = await load('hearsay-extras/reconcile')
 
 /** Loads the built `hearsay-agent`, which few examples need. */
 export const loadAgent = (): Promise<typeof import('hearsay-agent')> => load('hearsay-agent')

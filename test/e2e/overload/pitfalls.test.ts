@@ -1,13 +1,14 @@
 /** Overloads that other systems have met: Fly.io's "Corrosion" and hashicorp/consul#9927. */
+import { endpointState } from 'hearsay-extras'
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import { LwwMap } from '../../../packages/hearsay/src/index.ts'
-import type { PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
-import { catalog, endpointState } from '../../../packages/hearsay/src/plugins/index.ts'
-import type { HearsayNode } from '../../../packages/hearsay/src/plugins/plan-node.ts'
 import { SERF_TAGS } from '../../../packages/hearsay/src/membership/serf/messages.ts'
 import { SWIM_TAGS } from '../../../packages/hearsay/src/membership/swim/messages.ts'
 import { SERF_VERSIONS } from '../../../packages/hearsay/src/membership/swim/versions.ts'
+import type { PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
+import { catalog } from '../../../packages/hearsay/src/plugins/index.ts'
+import type { HearsayNode } from '../../../packages/hearsay/src/plugins/plan-node.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 
 const PLUGINS = [catalog(), endpointState()] as const

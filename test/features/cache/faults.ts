@@ -1,4 +1,4 @@
-import { randomInt, Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomInt, Rng } from 'hearsay-common'
 import { type Cache, cache, HearsayError } from '../../../packages/hearsay/src/plugins/index.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import type { RunOutcome } from '../../support/seed.ts'

@@ -1,4 +1,4 @@
-import { randomInt, deriveSeed, Rng, shuffle, randomFloat } from '../../../packages/hearsay/src/base/rng.ts'
+import { deriveSeed, randomFloat, randomInt, Rng, shuffle } from 'hearsay-common'
 import type { Crdt } from '../../../packages/hearsay/src/features/crdt/protocol/types/crdt.ts'
 import type { EscrowLedger } from '../../../packages/hearsay/src/features/crdt/protocol/types/escrow-ledger.ts'
 import type { Escrow } from '../../../packages/hearsay/src/features/crdt/protocol/types/escrow.ts'

@@ -1,10 +1,10 @@
-import { randomInt, randomFloat } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomFloat, randomInt } from 'hearsay-common'
 import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
-import { EndpointCluster } from '../../../packages/lab/src/experiments/endpoint-gossip/endpoint-cluster.ts'
 import { applySchedule } from '../../../packages/hearsay/src/sim/index.ts'
-import type { RunOutcome } from '../../support/seed.ts'
-import { endFaults } from '../../support/heal.ts'
+import { EndpointCluster } from '../../../packages/lab/src/experiments/endpoint-gossip/endpoint-cluster.ts'
 import { planOf, SETTLE_MS } from '../../support/fault-plan.ts'
+import { endFaults } from '../../support/heal.ts'
+import type { RunOutcome } from '../../support/seed.ts'
 
 /** The outcome of one seed. */
 export interface EndpointOutcome extends RunOutcome {

@@ -1,8 +1,8 @@
-import { describe, expect, it } from 'vitest'
-import { Rng } from 'hearsay/internal/base'
 import type { HearsayNode } from 'hearsay'
+import { Rng } from 'hearsay-common'
+import { type Mailbox, mailbox, type MailboxMessage, type MailboxOptions } from 'hearsay-extras'
 import { type VirtualNetworkOptions, virtualNetwork } from 'hearsay/testing'
-import { type Mailbox, type MailboxMessage, type MailboxOptions, mailbox } from 'hearsay/plugins'
+import { describe, expect, it } from 'vitest'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS

@@ -1,4 +1,4 @@
-import { deriveSeed, randomInt, Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { deriveSeed, randomInt, Rng } from 'hearsay-common'
 import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import type { RunOutcome } from '../../support/seed.ts'

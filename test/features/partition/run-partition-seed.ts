@@ -1,4 +1,4 @@
-import { randomInt, deriveSeed, Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { deriveSeed, randomInt, Rng } from 'hearsay-common'
 import type { Undo } from '../../../packages/hearsay/src/sim/index.ts'
 import type { RunOutcome } from '../../support/seed.ts'
 import { GuardedCluster } from './guarded-cluster.ts'

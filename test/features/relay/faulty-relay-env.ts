@@ -1,7 +1,7 @@
+import { ANNOUNCE_TAGS, BATCH_TAGS, STEM_TAGS } from 'hearsay-extras/unstable'
 import type { Channel, PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { Message } from '../../../packages/hearsay/src/core/message.ts'
 import { WrappedEnv } from '../../../packages/hearsay/src/core/wrapped-env.ts'
-import { ANNOUNCE_TAGS, BATCH_TAGS, STEM_TAGS } from '../../../packages/hearsay/src/unstable.ts'
 
 /** How a node responds to requests: correctly, never, or with different content for the same id. */
 export type RelayBehavior = 'honest' | 'mute' | 'liar'

@@ -1,22 +1,16 @@
-import { randomInt, deriveSeed, Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { deriveSeed, randomInt, Rng } from 'hearsay-common'
+import { BATCH_PROTOCOL, STEM_PROTOCOL } from 'hearsay-extras/unstable'
+import { AnnounceRelay } from '../../../packages/extras/src/relay/protocol/announce/announce-relay.ts'
+import type { AnnounceOptions } from '../../../packages/extras/src/relay/protocol/announce/options.ts'
+import { BatchRelay } from '../../../packages/extras/src/relay/protocol/batch/batch-relay.ts'
+import type { BatchEvent } from '../../../packages/extras/src/relay/protocol/batch/messages.ts'
+import { StemRelay } from '../../../packages/extras/src/relay/protocol/stem/stem-relay.ts'
 import type { Env, PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { LayerEvent } from '../../../packages/hearsay/src/core/event.ts'
 import type { DeliveredEvent, Dissemination } from '../../../packages/hearsay/src/core/ports.ts'
-import { AnnounceRelay } from '../../../packages/hearsay/src/features/relay/protocol/announce/announce-relay.ts'
-import type { AnnounceOptions } from '../../../packages/hearsay/src/features/relay/protocol/announce/options.ts'
-import { BatchRelay } from '../../../packages/hearsay/src/features/relay/protocol/batch/batch-relay.ts'
-import type { BatchEvent } from '../../../packages/hearsay/src/features/relay/protocol/batch/messages.ts'
-import { StemRelay } from '../../../packages/hearsay/src/features/relay/protocol/stem/stem-relay.ts'
-import {
-  BATCH_PROTOCOL,
-  HYPARVIEW_PROTOCOL,
-  type Message,
-  type Protocol,
-  type Stack,
-  STEM_PROTOCOL,
-} from '../../../packages/hearsay/src/unstable.ts'
 import { HyParView } from '../../../packages/hearsay/src/replication/overlay/protocol/hyparview/hyparview.ts'
 import { applySchedule } from '../../../packages/hearsay/src/sim/index.ts'
+import { HYPARVIEW_PROTOCOL, type Message, type Protocol, type Stack } from '../../../packages/hearsay/src/unstable.ts'
 import { type Links, reachedByFlood } from '../../../packages/lab/src/experiments/overlay/graph.ts'
 import { LayerCluster } from '../../../packages/lab/src/layers/layer-cluster.ts'
 import { type MembershipLayers, mountMembership } from '../../../packages/lab/src/layers/membership.ts'

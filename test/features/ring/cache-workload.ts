@@ -1,4 +1,4 @@
-import { randomInt } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay-common'
 import type { Cache } from '../../../packages/hearsay/src/plugins/index.ts'
 import type { WorkloadHost } from './history.ts'
 

@@ -1,4 +1,4 @@
-import { randomInt } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay-common'
 import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
 import { cache, type Ring, ring, singleton } from '../../../packages/hearsay/src/plugins/index.ts'
 import { CacheWorkload } from './cache-workload.ts'

@@ -1,4 +1,4 @@
-import type { RumorOptions } from '../../../packages/hearsay/src/features/rumor/protocol/options.ts'
+import type { RumorOptions } from '../../../packages/extras/src/rumor/protocol/options.ts'
 
 /** A rumor mongering configuration and its guarantees in a healthy cluster. */
 export interface Variant {

@@ -1,4 +1,4 @@
-import { randomInt, randomFloat } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomFloat, randomInt } from 'hearsay-common'
 import type { StoreWrite } from '../../../packages/hearsay/src/features/store/protocol/replica/entry.ts'
 import type { CausalSession } from '../../../packages/hearsay/src/features/store/protocol/replica/session.ts'
 import type { StoreReplica } from '../../../packages/hearsay/src/features/store/protocol/replica/store-replica.ts'

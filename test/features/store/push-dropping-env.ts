@@ -1,4 +1,4 @@
-import { randomInt } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay-common'
 import type { Channel, PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { Message } from '../../../packages/hearsay/src/core/message.ts'
 import { WrappedEnv } from '../../../packages/hearsay/src/core/wrapped-env.ts'

@@ -1,6 +1,6 @@
-import { randomInt, randomFloat } from '../../../packages/hearsay/src/base/rng.ts'
-import type { HybridTimestamp } from '../../../packages/hearsay/src/replication/clocks/timestamp.ts'
+import { randomFloat, randomInt } from 'hearsay-common'
 import { decodeRecord } from '../../../packages/hearsay/src/features/store/protocol/replica/record.ts'
+import type { HybridTimestamp } from '../../../packages/hearsay/src/replication/clocks/timestamp.ts'
 import { Ledger } from './ledger.ts'
 import type { StoreCluster } from './store-cluster.ts'
 

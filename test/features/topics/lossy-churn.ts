@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { randomInt, Rng, randomFloat } from '../../../packages/hearsay/src/base/rng.ts'
-import { openNode } from '../../../packages/hearsay/src/platform/create-node.ts'
-import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
+import { randomFloat, randomInt, Rng } from 'hearsay-common'
 import type { TopicMessage } from '../../../packages/hearsay/src/features/topics/topic-api.ts'
+import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
+import { openNode } from '../../../packages/hearsay/src/platform/create-node.ts'
 import { quantile } from '../../../packages/lab/src/experiments/measure.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 

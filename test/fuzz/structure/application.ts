@@ -1,17 +1,9 @@
-import { errorMessage } from '../../../packages/hearsay/src/base/errors.ts'
-import { decodeUtf8, encodeUtf8 } from '../../../packages/hearsay/src/base/utf8.ts'
+import { decodeUtf8, encodeUtf8, errorMessage } from 'hearsay-common'
+import { clock, endpointState, gossipsub, relay, rumor } from 'hearsay-extras'
+import { VIEW, viewRequest } from '../../../packages/hearsay/src/features/diagnostics/responders.ts'
 import * as hearsay from '../../../packages/hearsay/src/index.ts'
 import type { Plugin, PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
-import { VIEW, viewRequest } from '../../../packages/hearsay/src/features/diagnostics/responders.ts'
-import {
-  catalog,
-  clock,
-  crossValidation,
-  endpointState,
-  gossipsub,
-  relay,
-  rumor,
-} from '../../../packages/hearsay/src/plugins/index.ts'
+import { catalog, crossValidation } from '../../../packages/hearsay/src/plugins/index.ts'
 import { eventually, settle, type World } from './world.ts'
 
 /** The cluster key, which the fuzzer holds. */

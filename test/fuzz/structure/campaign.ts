@@ -1,4 +1,4 @@
-import { Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { Rng } from 'hearsay-common'
 import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
 import { heapInUse } from '../../support/heap.ts'
 import { Application, probeFeatures } from './application.ts'

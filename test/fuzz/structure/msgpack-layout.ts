@@ -1,6 +1,5 @@
-import { decodeUtf8 } from '../../../packages/hearsay/src/base/utf8.ts'
-import { isArray, isMap, MsgpackReader } from '../../../packages/hearsay/src/codec/msgpack/reader.ts'
-import { WireError } from '../../../packages/hearsay/src/core/wire-error.ts'
+import { decodeUtf8, WireError } from 'hearsay-common'
+import { isArray, isMap, MsgpackReader } from 'hearsay-common/msgpack'
 import { readTrailer, withoutTrailer } from '../../../packages/hearsay/src/node/metadata.ts'
 import type { NativeLayouts } from './native-layout.ts'
 import type { Encoding, Length, NumericField } from './numeric-fields.ts'

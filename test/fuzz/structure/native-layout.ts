@@ -1,4 +1,4 @@
-import { VarintReader } from '../../../packages/hearsay/src/base/varint.ts'
+import { VarintReader } from 'hearsay-common'
 import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { Addresses } from '../../../packages/hearsay/src/core/fields.ts'
 import { type Protocol, readMessage } from '../../../packages/hearsay/src/core/protocol.ts'

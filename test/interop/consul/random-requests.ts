@@ -1,4 +1,4 @@
-import { randomInt, Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomInt, Rng } from 'hearsay-common'
 import type { DiffRequest } from './diff-request.ts'
 
 const NAMES = ['web', 'db', 'cache']

@@ -1,4 +1,4 @@
-import { Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { Rng } from 'hearsay-common'
 import type { Channel, Env, PeerId, TimerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { LayerEvent } from '../../../packages/hearsay/src/core/event.ts'
 import type { Layer } from '../../../packages/hearsay/src/core/layer.ts'

@@ -1,5 +1,4 @@
-import { ln } from '../../../packages/hearsay/src/base/logarithm.ts'
-import { type Rng, randomFloat } from '../../../packages/hearsay/src/base/rng.ts'
+import { ln, randomFloat, type Rng } from 'hearsay-common'
 
 /** Returns a sampler of latencies that matches Maelstrom's `--latency-dist exponential`. */
 export function exponential(meanMs: number, random: Rng): () => number {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { randomInt, type Rng, shuffle, randomFloat } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomFloat, randomInt, type Rng, shuffle } from 'hearsay-common'
 import type { EmulatedNetwork } from './emulated-network.ts'
 
 /** The client load of a test. */

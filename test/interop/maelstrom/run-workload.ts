@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { Rng } from 'hearsay-common'
 import { quantile } from '../../../packages/lab/src/experiments/measure.ts'
 import type { WorkloadName } from '../../../packages/lab/src/maelstrom/index.ts'
-import { applyLoad, type Load } from './load.ts'
 import { CallError, EmulatedNetwork, type EmulatedNetworkOptions } from './emulated-network.ts'
+import { applyLoad, type Load } from './load.ts'
 import type { WorkloadTest } from './workload-test.ts'
 import { broadcastTest, WORKLOAD_TESTS } from './workload-tests.ts'
 

@@ -1,4 +1,4 @@
-import type { Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import type { Rng } from 'hearsay-common'
 import type { Body, Json } from '../../../packages/lab/src/maelstrom/index.ts'
 import { CallError, type EmulatedNetwork } from './emulated-network.ts'
 

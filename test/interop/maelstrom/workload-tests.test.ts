@@ -1,5 +1,5 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../../packages/hearsay/src/base/rng.ts'
 import type { Body, Json } from '../../../packages/lab/src/maelstrom/index.ts'
 import { CallError } from './emulated-network.ts'
 import type { Network, WorkloadTest } from './workload-test.ts'

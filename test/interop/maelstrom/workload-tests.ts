@@ -1,4 +1,4 @@
-import { randomInt } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay-common'
 import { StableLatency } from '../../../packages/lab/src/experiments/maelstrom/stable-latency.ts'
 import type { WorkloadName } from '../../../packages/lab/src/maelstrom/index.ts'
 import { findAnomalies, type Operation, type Transaction } from './check-transactions.ts'

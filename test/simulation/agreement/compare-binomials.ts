@@ -1,4 +1,4 @@
-import { Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { Rng } from 'hearsay-common'
 import { binomial } from '../../../packages/lab/src/population/index.ts'
 import { binomialProbabilities, chiSquare, chiSquareLimit, meanAndError } from './statistics.ts'
 

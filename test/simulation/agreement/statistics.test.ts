@@ -1,5 +1,5 @@
+import { randomFloat, Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng, randomFloat } from '../../../packages/hearsay/src/base/rng.ts'
 import { binomialProbabilities, chiSquare, chiSquareLimit, ksDistance, ksLimit, meanAndError } from './statistics.ts'
 
 const rng = new Rng(1)

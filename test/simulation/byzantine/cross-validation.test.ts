@@ -1,11 +1,11 @@
+import { encodeUtf8 } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { lyingConfirmer, twoFacedPublisher } from './validation.ts'
-import { logOf } from '../../support/topic-log.ts'
-import { encodeUtf8 } from '../../../packages/hearsay/src/base/utf8.ts'
-import type { HearsayNode, TopicMessage, TopicOptions, Verdict } from '../../../packages/hearsay/src/index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
-import { type AnyPlugin, crossValidation } from '../../../packages/hearsay/src/plugins/index.ts'
 import { CONFIRM_TAGS, digestOf } from '../../../packages/hearsay/src/features/cross-validation/protocol.ts'
+import type { HearsayNode, TopicMessage, TopicOptions, Verdict } from '../../../packages/hearsay/src/index.ts'
+import { type AnyPlugin, crossValidation } from '../../../packages/hearsay/src/plugins/index.ts'
+import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import { logOf } from '../../support/topic-log.ts'
+import { lyingConfirmer, twoFacedPublisher } from './validation.ts'
 
 const accept = (): Verdict => 'accept'
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i + 1}`)

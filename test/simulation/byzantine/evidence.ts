@@ -1,9 +1,7 @@
-import { encodeUtf8 } from '../../../packages/hearsay/src/base/utf8.ts'
+import { encodeUtf8 } from 'hearsay-common'
 import type { Env } from '../../../packages/hearsay/src/core/env.ts'
 import type { Protocol } from '../../../packages/hearsay/src/core/protocol.ts'
 import type { SignedStatement } from '../../../packages/hearsay/src/core/signatures.ts'
-import type { Plugin, PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
-import type { Trust } from '../../../packages/hearsay/src/node/trust.ts'
 import { encodeStatements } from '../../../packages/hearsay/src/features/evidence/protocol/proof.ts'
 import {
   AUDIT_PROTOCOL,
@@ -11,6 +9,8 @@ import {
   LAZY_PUSH_TAGS,
   type LazyPushMessage,
 } from '../../../packages/hearsay/src/features/evidence/protocol/protocol.ts'
+import type { Plugin, PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
+import type { Trust } from '../../../packages/hearsay/src/node/trust.ts'
 
 /** Switches the defence off: the node neither audits nor takes proofs and revocations. */
 export const withoutEvidence: Plugin = { name: 'evidence', replacesDefault: true, setup: () => ({}) }

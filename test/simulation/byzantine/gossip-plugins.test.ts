@@ -1,9 +1,8 @@
+import { gossipsub, rumor } from 'hearsay-extras'
 import { describe, expect, it } from 'vitest'
 import type { Env, PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { Message } from '../../../packages/hearsay/src/core/message.ts'
 import type { Plugin, PluginContext, PluginEvent } from '../../../packages/hearsay/src/node/plugin.ts'
-import { gossipsub } from '../../../packages/hearsay/src/features/gossipsub/index.ts'
-import { rumor } from '../../../packages/hearsay/src/features/rumor/index.ts'
 import { pluginCluster, text } from '../../support/plugin-cluster.ts'
 import { withMount } from './topics.ts'
 

@@ -1,37 +1,27 @@
+import { avalanche, hashText } from 'hearsay-common'
+import { clock, endpointState, mailbox, rumor } from 'hearsay-extras'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { avalanche } from '../../../packages/hearsay/src/base/murmur3.ts'
-import { hashText } from '../../../packages/hearsay/src/base/text-hash.ts'
+import { CLOCK_PROTOCOL, CLOCK_TAGS } from '../../../packages/extras/src/clock/protocol.ts'
+import { ENDPOINT_TAGS } from '../../../packages/extras/src/endpoint-state/protocol/messages.ts'
+import { ENDPOINT_PROTOCOL } from '../../../packages/extras/src/endpoint-state/protocol/protocol.ts'
 import type { Message, PeerId } from '../../../packages/hearsay/src/core/index.ts'
 import { envelope, isEnvelope, type Protocol } from '../../../packages/hearsay/src/core/protocol.ts'
-import { GCounter, type HearsayNode } from '../../../packages/hearsay/src/index.ts'
-import { CLOCK_PROTOCOL, CLOCK_TAGS } from '../../../packages/hearsay/src/features/clock/protocol.ts'
-import {
-  type Cache,
-  cache,
-  catalog,
-  clock,
-  embeddedStore,
-  endpointState,
-  mailbox,
-  ring,
-  rumor,
-} from '../../../packages/hearsay/src/plugins/index.ts'
-import { Layers } from '../../../packages/hearsay/src/node/layers.ts'
-import type { AnyPlugin } from '../../../packages/hearsay/src/node/plugin.ts'
 import {
   INVALIDATION_PROTOCOL,
   INVALIDATION_TAGS,
 } from '../../../packages/hearsay/src/features/cache/protocol/messages.ts'
+import { VALUES_TAGS } from '../../../packages/hearsay/src/features/crdt/protocol/messages.ts'
+import { VALUES_PROTOCOL } from '../../../packages/hearsay/src/features/crdt/protocol/protocol.ts'
 import {
   PARTITION_TAGS,
   type PartitionMessage,
 } from '../../../packages/hearsay/src/features/partition/protocol/messages.ts'
 import { PARTITION_PROTOCOL } from '../../../packages/hearsay/src/features/partition/protocol/protocol.ts'
-import { ENDPOINT_TAGS } from '../../../packages/hearsay/src/features/endpoint-state/protocol/messages.ts'
-import { ENDPOINT_PROTOCOL } from '../../../packages/hearsay/src/features/endpoint-state/protocol/protocol.ts'
+import { GCounter, type HearsayNode } from '../../../packages/hearsay/src/index.ts'
 import { SERF_TAGS } from '../../../packages/hearsay/src/membership/serf/messages.ts'
-import { VALUES_TAGS } from '../../../packages/hearsay/src/features/crdt/protocol/messages.ts'
-import { VALUES_PROTOCOL } from '../../../packages/hearsay/src/features/crdt/protocol/protocol.ts'
+import { Layers } from '../../../packages/hearsay/src/node/layers.ts'
+import type { AnyPlugin } from '../../../packages/hearsay/src/node/plugin.ts'
+import { type Cache, cache, catalog, embeddedStore, ring } from '../../../packages/hearsay/src/plugins/index.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import type { VirtualNodeOptions } from '../../../packages/hearsay/src/testing/virtual-network.ts'
 import { Router } from '../../../packages/hearsay/src/transport/router.ts'

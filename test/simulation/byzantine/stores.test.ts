@@ -1,6 +1,5 @@
+import { encodeUtf8 } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { encodeUtf8 } from '../../../packages/hearsay/src/base/utf8.ts'
-import type { HearsayNode, OpenStoreOptions, ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
 import { BackupEncoder } from '../../../packages/hearsay/src/features/store/backup-format.ts'
 import {
   decodeRecord,
@@ -9,6 +8,7 @@ import {
 } from '../../../packages/hearsay/src/features/store/protocol/replica/record.ts'
 import { MemoryStorage } from '../../../packages/hearsay/src/features/store/protocol/replica/storage.ts'
 import type { SignedVersion } from '../../../packages/hearsay/src/features/store/protocol/replica/version.ts'
+import type { HearsayNode, OpenStoreOptions, ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { FORGED, STORE_ATTACKS, storeForger } from './stores.ts'
 

@@ -1,11 +1,8 @@
-import { encodeUtf8 } from '../../../packages/hearsay/src/base/utf8.ts'
+import { ByteWriter, encodeUtf8 } from 'hearsay-common'
 import type { Env, PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { Message } from '../../../packages/hearsay/src/core/message.ts'
-import type { Plugin, PluginContext, ProtocolPeers } from '../../../packages/hearsay/src/node/plugin.ts'
 import { encodeRecord as encodeEntry, keyOf } from '../../../packages/hearsay/src/features/catalog/entries.ts'
 import { catalog, type CatalogApi } from '../../../packages/hearsay/src/features/catalog/index.ts'
-import { toService } from '../../../packages/hearsay/src/features/catalog/records.ts'
-import { store, type StoreApi } from '../../../packages/hearsay/src/features/store/index.ts'
 import {
   CATALOG_PROTOCOL,
   CATALOG_TAGS,
@@ -13,22 +10,24 @@ import {
   type Delta,
 } from '../../../packages/hearsay/src/features/catalog/protocol/protocol.ts'
 import { signDelta } from '../../../packages/hearsay/src/features/catalog/protocol/signed-deltas.ts'
-import { ByteWriter } from '../../../packages/hearsay/src/base/encoding/byte-writer.ts'
+import { toService } from '../../../packages/hearsay/src/features/catalog/records.ts'
+import { store, type StoreApi } from '../../../packages/hearsay/src/features/store/index.ts'
+import { storeWireId } from '../../../packages/hearsay/src/features/store/protocol/multiplexed-store.ts'
+import { STORE_PROTOCOL } from '../../../packages/hearsay/src/features/store/protocol/protocol.ts'
 import { withChecksum } from '../../../packages/hearsay/src/features/store/protocol/replica/checksum.ts'
 import {
   STORE_TAGS,
   type StoreMessage,
 } from '../../../packages/hearsay/src/features/store/protocol/replica/messages.ts'
+import { RecordSignatures } from '../../../packages/hearsay/src/features/store/protocol/replica/record-signatures.ts'
 import {
   decodeRecord,
   type EncodedRecord,
   encodeRecord,
   type StoreRecord,
 } from '../../../packages/hearsay/src/features/store/protocol/replica/record.ts'
-import { RecordSignatures } from '../../../packages/hearsay/src/features/store/protocol/replica/record-signatures.ts'
 import type { Version } from '../../../packages/hearsay/src/features/store/protocol/replica/version.ts'
-import { storeWireId } from '../../../packages/hearsay/src/features/store/protocol/multiplexed-store.ts'
-import { STORE_PROTOCOL } from '../../../packages/hearsay/src/features/store/protocol/protocol.ts'
+import type { Plugin, PluginContext, ProtocolPeers } from '../../../packages/hearsay/src/node/plugin.ts'
 import { wrap } from '../whole-node/wrap.ts'
 
 /** Every value, key, service name and address that an attack invents contains this text. */

@@ -1,18 +1,17 @@
-import { encodeUtf8 } from '../../../packages/hearsay/src/base/utf8.ts'
+import { encodeUtf8 } from 'hearsay-common'
 import type { Env, PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { Layer } from '../../../packages/hearsay/src/core/layer.ts'
 import type { Message } from '../../../packages/hearsay/src/core/message.ts'
 import type { Protocol } from '../../../packages/hearsay/src/core/protocol.ts'
-import type { Plugin, PluginContext, ProtocolPeers } from '../../../packages/hearsay/src/node/plugin.ts'
 import {
   type PubSubApi,
   type PubSubEvent,
   type PubSubStats,
   pubsub,
 } from '../../../packages/hearsay/src/features/topics/index.ts'
+import { joinPayloads, lastOf } from '../../../packages/hearsay/src/features/topics/protocol/batch.ts'
 import { FLOW_TAGS } from '../../../packages/hearsay/src/features/topics/protocol/flow-control/messages.ts'
 import { FLOW_PROTOCOL } from '../../../packages/hearsay/src/features/topics/protocol/flow-control/protocol.ts'
-import { joinPayloads, lastOf } from '../../../packages/hearsay/src/features/topics/protocol/batch.ts'
 import {
   type Data,
   TOPIC_TAGS,
@@ -20,6 +19,7 @@ import {
 } from '../../../packages/hearsay/src/features/topics/protocol/messages.ts'
 import { TOPIC_PROTOCOL } from '../../../packages/hearsay/src/features/topics/protocol/protocol.ts'
 import { statementOf } from '../../../packages/hearsay/src/features/topics/protocol/signing.ts'
+import type { Plugin, PluginContext, ProtocolPeers } from '../../../packages/hearsay/src/node/plugin.ts'
 
 type Context = PluginContext<PubSubEvent, PubSubStats>
 

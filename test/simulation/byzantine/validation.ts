@@ -1,13 +1,13 @@
-import { encodeUtf8 } from '../../../packages/hearsay/src/base/utf8.ts'
+import { encodeUtf8 } from 'hearsay-common'
 import {
   CONFIRM_PROTOCOL,
   CONFIRM_TAGS,
   type ConfirmMessage,
   digestOf,
 } from '../../../packages/hearsay/src/features/cross-validation/protocol.ts'
-import { type PeerId, type Plugin, type PluginContext, pubsub } from '../../../packages/hearsay/src/plugins/index.ts'
 import { TOPIC_PROTOCOL } from '../../../packages/hearsay/src/features/topics/protocol/protocol.ts'
 import type { Topics } from '../../../packages/hearsay/src/features/topics/protocol/topics.ts'
+import { type PeerId, type Plugin, type PluginContext, pubsub } from '../../../packages/hearsay/src/plugins/index.ts'
 
 /** The methods of a {@link lyingConfirmer}. */
 export interface LyingConfirmer {

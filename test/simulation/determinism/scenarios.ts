@@ -1,4 +1,5 @@
-import { Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { Rng } from 'hearsay-common'
+import type { FaultSchedule } from '../../../packages/hearsay/src/sim/faults/fault.ts'
 import {
   type NetworkOptions,
   poissonChurn,
@@ -6,7 +7,6 @@ import {
   type RandomFault,
   randomSchedule,
 } from '../../../packages/hearsay/src/sim/index.ts'
-import type { FaultSchedule } from '../../../packages/hearsay/src/sim/faults/fault.ts'
 import type { VirtualNetworkOptions } from '../../../packages/hearsay/src/testing/index.ts'
 import { NodeCluster, type SharedNodeOptions } from '../../../packages/lab/src/experiments/cluster/node-cluster.ts'
 

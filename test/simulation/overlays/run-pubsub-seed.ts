@@ -1,20 +1,16 @@
-import { sampleItems } from '../../../packages/hearsay/src/base/rng.ts'
-import { sizeOfRpc } from '../../../packages/hearsay/src/features/gossipsub/protocol/codec/rpc-size.ts'
+import { sampleItems } from 'hearsay-common'
+import { PUBSUB_PROTOCOL } from 'hearsay-extras/unstable'
+import { sizeOfRpc } from '../../../packages/extras/src/gossipsub/protocol/codec/rpc-size.ts'
+import { GossipSub } from '../../../packages/extras/src/gossipsub/protocol/gossip-sub.ts'
+import { unsignedPolicy } from '../../../packages/extras/src/gossipsub/protocol/message-policies.ts'
+import type { Rpc } from '../../../packages/extras/src/gossipsub/protocol/messages.ts'
 import type { Env, PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { Message } from '../../../packages/hearsay/src/core/message.ts'
 import type { TopicMessageEvent } from '../../../packages/hearsay/src/core/ports.ts'
-import { GossipSub } from '../../../packages/hearsay/src/features/gossipsub/protocol/gossip-sub.ts'
-import { unsignedPolicy } from '../../../packages/hearsay/src/features/gossipsub/protocol/message-policies.ts'
-import type { Rpc } from '../../../packages/hearsay/src/features/gossipsub/protocol/messages.ts'
-import {
-  HYPARVIEW_PROTOCOL,
-  type Protocol,
-  PUBSUB_PROTOCOL,
-  type Stack,
-} from '../../../packages/hearsay/src/unstable.ts'
 import { HyParView } from '../../../packages/hearsay/src/replication/overlay/protocol/hyparview/hyparview.ts'
 import { Participants } from '../../../packages/hearsay/src/replication/overlay/protocol/participants.ts'
 import { applySchedule } from '../../../packages/hearsay/src/sim/index.ts'
+import { HYPARVIEW_PROTOCOL, type Protocol, type Stack } from '../../../packages/hearsay/src/unstable.ts'
 import { oneSidedLinks } from '../../../packages/lab/src/experiments/overlay/graph.ts'
 import { LayerCluster } from '../../../packages/lab/src/layers/layer-cluster.ts'
 import { type MembershipLayers, mountMembership } from '../../../packages/lab/src/layers/membership.ts'

@@ -1,4 +1,4 @@
-import { randomInt, sampleItems } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomInt, sampleItems } from 'hearsay-common'
 import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
 import {
   MemoryDisk,

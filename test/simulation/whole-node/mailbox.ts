@@ -1,6 +1,6 @@
-import { randomInt } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay-common'
+import type { Mailbox, mailbox } from 'hearsay-extras'
 import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
-import type { Mailbox, mailbox } from '../../../packages/hearsay/src/plugins/index.ts'
 import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { type Checker, type History, type Mail, type Process, seconds, type Track } from './history.ts'
 import { MINUTE, pick, type Plan, randomStream, SECOND } from './plan.ts'

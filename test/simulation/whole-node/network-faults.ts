@@ -1,4 +1,4 @@
-import { randomInt, sampleItems } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomInt, sampleItems } from 'hearsay-common'
 import type { Application } from './application.ts'
 import { ENDINGS, type FaultContext, type Injector } from './cluster.ts'
 import type { LinkRule } from './links.ts'

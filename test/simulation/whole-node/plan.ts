@@ -1,4 +1,4 @@
-import { namedSeed, randomFloat, randomInt, Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { namedSeed, randomFloat, randomInt, Rng } from 'hearsay-common'
 import { sampleTunables, type Tunables } from '../../../packages/hearsay/src/sim/index.ts'
 import { TUNABLES } from './tunables.ts'
 

@@ -1,6 +1,7 @@
 import type { EventEmitter } from 'node:events'
+import type { Mailbox } from 'hearsay-extras'
 import type { HearsayNode, TopicMessage } from '../../../packages/hearsay/src/index.ts'
-import type { Catalog, CatalogApi, Mailbox, ServiceInstance } from '../../../packages/hearsay/src/plugins/index.ts'
+import type { Catalog, CatalogApi, ServiceInstance } from '../../../packages/hearsay/src/plugins/index.ts'
 import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import type { PlantedBug, Sabotage } from './cluster.ts'
 import type { Gap } from './history.ts'

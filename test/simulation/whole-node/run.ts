@@ -1,4 +1,4 @@
-import { randomInt, sampleItems } from '../../../packages/hearsay/src/base/rng.ts'
+import { randomInt, sampleItems } from 'hearsay-common'
 import { isPage } from '../../features/ring/cache-workload.ts'
 import { entriesOf } from '../../support/history-file.ts'
 import type { RunOutcome } from '../../support/seed.ts'

@@ -1,5 +1,6 @@
-import { randomInt } from '../../../packages/hearsay/src/base/rng.ts'
-import { cache, catalog, mailbox, ring, singleton } from '../../../packages/hearsay/src/plugins/index.ts'
+import { randomInt } from 'hearsay-common'
+import { mailbox } from 'hearsay-extras'
+import { cache, catalog, ring, singleton } from '../../../packages/hearsay/src/plugins/index.ts'
 import type { VirtualNodeOptions } from '../../../packages/hearsay/src/testing/index.ts'
 import { pick, type Plan, SECOND, uses } from './plan.ts'
 import { nodeTunables } from './tunables.ts'

@@ -1,4 +1,4 @@
-import { namedSeed, randomFloat, Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { namedSeed, randomFloat, Rng } from 'hearsay-common'
 import type { TunableChoices, Tunables } from '../../../packages/hearsay/src/sim/index.ts'
 import type {
   VirtualNetwork,

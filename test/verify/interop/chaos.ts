@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Rng, shuffle } from '../../../packages/hearsay/src/base/rng.ts'
+import { Rng, shuffle } from 'hearsay-common'
 import { ChaosCluster, type Client } from '../../e2e/chaos/chaos-cluster.ts'
 import { checkHistories, type Verdict, type Violation } from '../../e2e/chaos/check-histories.ts'
 import { checkAggregate, checkOutcome, checkSafety, type StateViolation, salesOf } from '../../e2e/chaos/check-state.ts'

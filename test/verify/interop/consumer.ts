@@ -19,9 +19,9 @@ import { createNode, type Member } from 'hearsay'
 import { virtualNetwork } from 'hearsay/testing'
 export * as http from 'hearsay/http'
 export * as plugins from 'hearsay/plugins'
-export * as protocols from 'hearsay/protocols'
-export * as reconcile from 'hearsay/reconcile'
-export * as sim from 'hearsay/sim'
+export * as protocols from 'hearsay/unstable'
+export * as reconcile from 'hearsay-extras/reconcile'
+export * as sim from 'hearsay-extras'
 
 export async function members(): Promise<readonly Member[]> {
   const nodes = [await createNode({ name: 'a' }), await virtualNetwork().createNode()]

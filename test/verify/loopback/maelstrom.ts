@@ -1,4 +1,4 @@
-import { deriveSeed, Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { deriveSeed, Rng } from 'hearsay-common'
 import { exponential } from '../../interop/maelstrom/latencies.ts'
 import { ORIGINAL_TESTS, originalProgram, runOriginal } from '../../interop/maelstrom/original.ts'
 import { runWorkload, type WorkloadOutcome, type WorkloadRun } from '../../interop/maelstrom/run-workload.ts'

@@ -1,9 +1,7 @@
-import { randomInt, Rng } from '../../../packages/hearsay/src/base/rng.ts'
-import { encodeUtf8 } from '../../../packages/hearsay/src/base/utf8.ts'
+import { encodeUtf8, randomInt, Rng } from 'hearsay-common'
 import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { MembershipEvent } from '../../../packages/hearsay/src/core/ports.ts'
 import { encodeRecord } from '../../../packages/hearsay/src/features/catalog/entries.ts'
-import { toService } from '../../../packages/hearsay/src/features/catalog/records.ts'
 import {
   CatalogGossip,
   type CatalogPeers,
@@ -12,9 +10,10 @@ import {
   CATALOG_PROTOCOL,
   type CatalogEvent,
 } from '../../../packages/hearsay/src/features/catalog/protocol/protocol.ts'
-import { preformedNodes } from '../../../packages/lab/src/layers/preformed-node.ts'
+import { toService } from '../../../packages/hearsay/src/features/catalog/records.ts'
 import { LayerCluster } from '../../../packages/lab/src/layers/layer-cluster.ts'
 import { nodeIndex, nodeName } from '../../../packages/lab/src/layers/membership.ts'
+import { preformedNodes } from '../../../packages/lab/src/layers/preformed-node.ts'
 import type { Check, Report } from '../check.ts'
 
 const SIZES = { small: { nodes: 40, changes: 40, failures: 1 }, full: { nodes: 1000, changes: 200, failures: 5 } }

@@ -1,4 +1,4 @@
-import { Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import { Rng } from 'hearsay-common'
 import { RegionCluster } from '../../features/store/region-cluster.ts'
 import type { Check, Report } from '../check.ts'
 

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { endianness } from 'node:os'
-import { isLoopback, parseIp } from 'hearsay/internal/base'
+import { isLoopback, parseIp } from 'hearsay-common'
 import { shareReads } from '../shared-reads.ts'
 
 /** The kernel reports this id for every user that is not mapped into the reader's user namespace. */

@@ -3,7 +3,7 @@ import { constants, type Stats } from 'node:fs'
 import { lstat, mkdir, open, readdir, readlink, rm, stat, writeFile } from 'node:fs/promises'
 import { homedir, hostname } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 
 /** The file in which a running agent keeps its generated token. */
 export interface TokenFile {

@@ -1,4 +1,4 @@
-import { formatHostPort } from 'hearsay/internal/base'
+import { formatHostPort } from 'hearsay-common'
 import type { CatalogNode, ServiceInstance } from 'hearsay/plugins'
 import { SCHEMA } from '../http/responses.ts'
 import type { AgentNode } from '../options.ts'

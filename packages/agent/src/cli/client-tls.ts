@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs'
 import { isIP, type NetConnectOpts, type Socket, type TcpNetConnectOpts } from 'node:net'
 import { join } from 'node:path'
 import type { TLSSocket } from 'node:tls'
-import { errorMessage, escapeForTerminal } from 'hearsay/internal/base'
+import { errorMessage, escapeForTerminal } from 'hearsay-common'
 import { CliError, EXIT } from './exit-codes.ts'
 
 /** The values of {@link TLS_OPTIONS}. */
@@ -41,7 +41,7 @@ export async function tlsConnector(options: ClientTls): Promise<(target: NetConn
 }
 
 async function readFiles({ caFile, caPath, clientCert, clientKey }: ClientTls): Promise<object> {
-  const { readAuthorities, readCredentials } = await import('hearsay/internal')
+  const { readAuthorities, readCredentials } = await import('hearsay-common/node')
   if (!clientCert !== !clientKey) throw new Error('set both CONSUL_CLIENT_CERT and CONSUL_CLIENT_KEY, or neither')
   const { cert, key } = clientCert && clientKey ? readCredentials({ cert: clientCert, key: clientKey }) : {}
   if (caFile || !caPath) return { cert, key, ca: caFile ? readAuthorities(caFile) : undefined }

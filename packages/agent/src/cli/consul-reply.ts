@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal } from 'hearsay-common'
 import { notAnAgent } from './agent-connection.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 

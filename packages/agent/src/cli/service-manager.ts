@@ -1,4 +1,4 @@
-import { inheritedEnvironment, runProgram } from 'hearsay/internal'
+import { inheritedEnvironment, runProgram } from 'hearsay-common/node'
 
 /**
  * Sends states such as "READY=1" to systemd, if `NOTIFY_SOCKET` is set.

@@ -1,8 +1,9 @@
 import { setMaxListeners } from 'node:events'
 import type { Socket } from 'node:net'
 import type { Logger } from 'hearsay'
-import { type Slot, SocketBudget, socketShare, WarningRateLimiter } from 'hearsay/internal'
-import { formatIp, isLoopback, parseIp } from 'hearsay/internal/base'
+import { formatIp, isLoopback, parseIp, WarningRateLimiter } from 'hearsay-common'
+import { type Slot, SocketBudget } from 'hearsay-common/io'
+import { socketShare } from 'hearsay-common/node'
 import { QUICK, TOKEN_CLIENT, takeTurn } from './turns.ts'
 
 const MIB = 2 ** 20

@@ -1,4 +1,4 @@
-import { nearest } from 'hearsay/internal/base'
+import { nearest } from 'hearsay-common'
 import { parseDuration } from '../duration.ts'
 import { ConfigError } from './config-error.ts'
 import { parseSwitch, type SourcedValue } from './values.ts'

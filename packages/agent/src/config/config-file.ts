@@ -1,8 +1,9 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, type Pair, parseDocument } from 'yaml'
 import { ConfigError } from './config-error.ts'
+import { readConfiguredFile } from './read-file.ts'
 import { type Setting, SETTINGS } from './settings.ts'
 import {
   type SettingEntry,
@@ -12,7 +13,6 @@ import {
   type SourcedValue,
   unknownKeyMessage,
 } from './values.ts'
-import { readConfiguredFile } from './read-file.ts'
 
 /** Keeps a wrong path from exhausting memory. */
 const MAX_BYTES = 1 << 20

@@ -1,4 +1,4 @@
-import { nearest } from 'hearsay/internal/base'
+import { nearest } from 'hearsay-common'
 import { ConfigError } from './config-error.ts'
 import { CONFIG_VARIABLE, flagName, type Setting, SETTINGS, variableName } from './settings.ts'
 import { type SettingsMap, parseValue, type SettingValue, splitList, type SourcedValue } from './values.ts'

@@ -1,8 +1,8 @@
 import { HearsayError } from 'hearsay'
-import { splitCommand } from 'hearsay/internal'
+import { splitCommand } from 'hearsay-common/node'
 import { checkHandler, HANDLER_DEFAULTS, type HandlerOptions, parseHandler } from '../handlers/handler-options.ts'
-import { ConfigError } from './config-error.ts'
 import { coerceSettings } from './coerce-settings.ts'
+import { ConfigError } from './config-error.ts'
 import type { SettingEntry, SourcedValue } from './values.ts'
 
 /** Parses and validates the `handlers` setting. @throws {ConfigError} */

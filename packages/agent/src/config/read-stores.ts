@@ -1,7 +1,7 @@
-import { storeOptions } from 'hearsay/protocols'
+import { storeOptions } from 'hearsay/unstable'
 import type { AgentStoreOptions } from '../agent-stores.ts'
-import { ConfigError } from './config-error.ts'
 import { coerceSettings } from './coerce-settings.ts'
+import { ConfigError } from './config-error.ts'
 import type { Section, Sections, SourcedValue } from './values.ts'
 
 /** Parses the `stores` setting. @throws {ConfigError} */

@@ -1,9 +1,9 @@
 import type { StrictOptions } from 'hearsay'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import { ConfigError } from './config-error.ts'
 import { settingValue } from './load-config.ts'
-import type { SettingsMap } from './values.ts'
 import { readConfiguredFile } from './read-file.ts'
+import type { SettingsMap } from './values.ts'
 
 /** Reads the settings of strict mode, and the files that they name. @throws {ConfigError} */
 export function readStrict(settings: SettingsMap): StrictOptions | undefined {

@@ -1,9 +1,9 @@
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import type { StrongStoreOptions } from '../strong/options.ts'
 import { coerceSettings } from './coerce-settings.ts'
 import { ConfigError } from './config-error.ts'
-import type { SettingsMap } from './values.ts'
 import { readConfiguredFile } from './read-file.ts'
+import type { SettingsMap } from './values.ts'
 
 const ETCD_SETTINGS = { prefix: '', user: '', passwordFile: '', ca: '', cert: '', key: '' }
 

@@ -1,4 +1,4 @@
-import { nearest } from 'hearsay/internal/base'
+import { nearest } from 'hearsay-common'
 import { ConfigError } from './config-error.ts'
 import type { Setting } from './settings.ts'
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { HearsayError } from 'hearsay'
-import { checkOptionTypes } from 'hearsay/internal'
+import { checkOptionTypes } from 'hearsay-common'
 import { type AclResource, ConsulError, type ConsulRequest, type Permissions } from './route.ts'
 
 /** The permissions of an agent's token: everything, or only what the dashboard reads. */

@@ -1,4 +1,4 @@
-import { KeyedListeners } from 'hearsay/internal/base'
+import { KeyedListeners } from 'hearsay-common'
 import type { CatalogResource, CatalogView } from 'hearsay/plugins'
 import type { AgentNode } from '../options.ts'
 import { aclFilterHeader, mayReadCatalog } from './acl.ts'

@@ -1,6 +1,6 @@
 import type { HearsayNode, KeyReport, Member } from 'hearsay'
+import { errorMessage } from 'hearsay-common'
 import { coordinateBody } from 'hearsay/internal'
-import { errorMessage } from 'hearsay/internal/base'
 import { withPort } from '../federation/wan-node.ts'
 import { memberBody } from '../rpc/member-body.ts'
 import { isAuthenticated, requireSomeRead } from './acl.ts'

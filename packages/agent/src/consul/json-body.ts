@@ -1,4 +1,4 @@
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import { parseGoDuration } from './go-duration.ts'
 import { ConsulError, type ConsulRequest } from './route.ts'
 

@@ -1,4 +1,4 @@
-import { formatHostPort } from 'hearsay/internal/base'
+import { formatHostPort } from 'hearsay-common'
 import type { ServiceInstance } from 'hearsay/plugins'
 
 /** Converts an instance to a target group of Prometheus's `http_sd_configs`. */

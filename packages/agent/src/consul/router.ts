@@ -1,5 +1,5 @@
 import type { Logger } from 'hearsay'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from './route.ts'
 
 /** A request before it is routed. */

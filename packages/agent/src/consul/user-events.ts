@@ -1,16 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import type { Logger } from 'hearsay'
-import {
-  assertWithinStepLimit,
-  blob,
-  compileExpression,
-  int,
-  MsgpackReader,
-  MsgpackWriter,
-  struct,
-  text,
-} from 'hearsay/internal'
-import { errorMessage, KeyedListeners } from 'hearsay/internal/base'
+import { errorMessage, KeyedListeners } from 'hearsay-common'
+import { blob, int, MsgpackReader, MsgpackWriter, struct, text } from 'hearsay-common/msgpack'
+import { assertWithinStepLimit, compileExpression } from 'hearsay/internal'
 import type { AgentNode } from '../options.ts'
 import { requireSomeRead } from './acl.ts'
 import type { BlockingQueries } from './blocking.ts'

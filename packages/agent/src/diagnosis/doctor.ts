@@ -1,5 +1,5 @@
 import type { Finding, Member } from 'hearsay'
-import { formatDurationUnits } from 'hearsay/internal/base'
+import { formatDurationUnits } from 'hearsay-common'
 import type { Findings } from './findings.ts'
 import type { SurveyedMember } from './survey.ts'
 

@@ -1,5 +1,5 @@
 import type { HearsayNode } from 'hearsay'
-import { formatDurationUnits } from 'hearsay/internal/base'
+import { formatDurationUnits } from 'hearsay-common'
 import type { Conclusion, Evidence } from './explain.ts'
 
 const ADVICE = {

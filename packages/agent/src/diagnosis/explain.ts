@@ -1,5 +1,5 @@
 import type { HistoryEntry, Member } from 'hearsay'
-import { formatDurationUnits } from 'hearsay/internal/base'
+import { formatDurationUnits } from 'hearsay-common'
 import type { OpinionResponse } from './responses.ts'
 
 /** A time range, in milliseconds since the Unix epoch. */

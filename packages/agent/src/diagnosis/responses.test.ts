@@ -1,6 +1,6 @@
 import fc from 'fast-check'
+import { encodeUtf8 } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { encodeUtf8 } from '../../../hearsay/src/base/utf8.ts'
 import { readOpinion, readSurvey, readView } from './responses.ts'
 
 const READERS = [readSurvey, readView, readOpinion]

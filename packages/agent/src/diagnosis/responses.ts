@@ -1,6 +1,6 @@
-import * as v from 'valibot'
 import type { HistoryEntry, MemberHistory, MemberStatus } from 'hearsay'
-import { decodeUtf8 } from 'hearsay/internal/base'
+import { decodeUtf8 } from 'hearsay-common'
+import * as v from 'valibot'
 
 /** A member's response to a survey. Later versions may add fields. */
 export interface SurveyResponse {

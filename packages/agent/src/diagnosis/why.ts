@@ -1,11 +1,11 @@
 import type { HearsayNode, HistoryEntry, Member, MemberHistory, QueryOptions } from 'hearsay'
+import { encodeUtf8 } from 'hearsay-common'
 import { OPINION } from 'hearsay/internal'
-import { encodeUtf8 } from 'hearsay/internal/base'
-import { type OpinionResponse, readOpinion } from './responses.ts'
 import { describeHistory, type TimelineEntry } from './describe-history.ts'
-import { type Conclusion, type Evidence, explain, INCIDENT_WINDOW_MS, type Span, wasRefused } from './explain.ts'
 import { explainQuarantine } from './explain-quarantine.ts'
 import { describeRefusals, explainRevocation, revokedMembers } from './explain-strict.ts'
+import { type Conclusion, type Evidence, explain, INCIDENT_WINDOW_MS, type Span, wasRefused } from './explain.ts'
+import { type OpinionResponse, readOpinion } from './responses.ts'
 import { QUERY_TIMEOUT_MS, RELAY_FACTOR, surveyMembers } from './survey.ts'
 
 /** The number of other members that are asked for their view when not all are. */

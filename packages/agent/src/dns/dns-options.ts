@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { checkOptionTypes } from 'hearsay/internal'
+import { checkOptionTypes } from 'hearsay-common'
 import { DEFAULT_DNS_ADDRESS } from '../default-address.ts'
 import { checkListenAddress } from '../listen-address.ts'
 import { isHostName } from './records.ts'

@@ -2,7 +2,7 @@ import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dg
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import type { Logger } from 'hearsay'
-import { errorMessage, formatHostPort, isLoopback, parseIp } from 'hearsay/internal/base'
+import { errorMessage, formatHostPort, isLoopback, parseIp } from 'hearsay-common'
 import { ClientConnection, logEvictions, type OnEvicted } from '../clients/client-connection.ts'
 import { checkListenAddress, listenError } from '../listen-address.ts'
 import type { DnsSettings } from './dns-options.ts'

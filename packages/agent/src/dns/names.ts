@@ -1,4 +1,4 @@
-import { parseIp } from 'hearsay/internal/base'
+import { parseIp } from 'hearsay-common'
 
 /** The instances of a service, optionally only those with a tag. */
 export interface ServiceName {

@@ -1,4 +1,4 @@
-import { formatIp } from 'hearsay/internal/base'
+import { formatIp } from 'hearsay-common'
 
 /** The codes of the record types that the server answers or treats specially. */
 export const TYPE = {

@@ -1,4 +1,4 @@
-import { errorMessage, formatIp, parseIp, Rng, shuffle } from 'hearsay/internal/base'
+import { errorMessage, formatIp, parseIp, Rng, shuffle } from 'hearsay-common'
 import type { Catalog, CatalogNode, ServiceInstance } from 'hearsay/plugins'
 import type { DnsSettings } from './dns-options.ts'
 import type { Answer } from './message.ts'

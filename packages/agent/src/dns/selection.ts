@@ -1,4 +1,4 @@
-import { parseIp, toHex } from 'hearsay/internal/base'
+import { parseIp, toHex } from 'hearsay-common'
 import type { CatalogNode, ServiceInstance } from 'hearsay/plugins'
 import { type DnsSettings, serviceTtl } from './dns-options.ts'
 import type { ServiceName } from './names.ts'

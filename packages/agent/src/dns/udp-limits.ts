@@ -1,4 +1,4 @@
-import { BoundedMap, isLoopback, parseIp, toHex } from 'hearsay/internal/base'
+import { BoundedMap, isLoopback, parseIp, toHex } from 'hearsay-common'
 
 /** The largest UDP response, except to loopback and private addresses. It is not fragmented on the internet. */
 export const PUBLIC_UDP_BYTES = 1232

@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import type { Federation } from 'hearsay/plugins'
 import type { AgentAccess } from '../access/agent-access.ts'
 import { mayReadCatalog, RulePermissions, tokenOf } from '../consul/acl.ts'

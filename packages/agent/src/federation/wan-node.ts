@@ -1,7 +1,8 @@
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { createNode, HearsayError, type HearsayNode, type Logger, type NodeOptions } from 'hearsay'
-import { checkOptions, checkOptionTypes } from 'hearsay/internal'
+import { checkOptionTypes } from 'hearsay-common'
+import { checkOptions } from 'hearsay/internal'
 import { catalog, federation } from 'hearsay/plugins'
 
 /** The node that a gateway runs in the WAN pool. An address without a port gets 8302. */

@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { nearest } from 'hearsay/internal/base'
+import { nearest } from 'hearsay-common'
 import { MEMBER_EVENTS, type HandlerEvent } from './handler-event.ts'
 
 /** Returns whether an event should be passed to a handler. */

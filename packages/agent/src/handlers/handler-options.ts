@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { splitCommand } from 'hearsay/internal'
+import { splitCommand } from 'hearsay-common/node'
 import { eventFilter } from './event-filter.ts'
 
 /** A program that the agent runs on membership events, user events or queries. */

@@ -1,5 +1,5 @@
-import { inheritedEnvironment } from 'hearsay/internal'
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal } from 'hearsay-common'
+import { inheritedEnvironment } from 'hearsay-common/node'
 import type { HandlerEvent } from './handler-event.ts'
 
 /** The information about the agent that a handler receives. */

@@ -1,8 +1,8 @@
 import type { Member } from 'hearsay'
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal } from 'hearsay-common'
 import { SCHEMA, toQueryLine, toUserEventLine } from '../http/responses.ts'
-import type { HandlerOptions } from './handler-options.ts'
 import type { HandlerEvent } from './handler-event.ts'
+import type { HandlerOptions } from './handler-options.ts'
 
 /** Returns the standard input of a handler. */
 export function handlerInput(trigger: HandlerEvent, format: HandlerOptions['format']): string | Uint8Array {

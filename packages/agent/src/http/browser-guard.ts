@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import type { TLSSocket } from 'node:tls'
 import type { FastifyInstance } from 'fastify'
-import { parseIp } from 'hearsay/internal/base'
+import { parseIp } from 'hearsay-common'
 import { RequestError } from './request-error.ts'
 
 /**

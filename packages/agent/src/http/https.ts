@@ -3,7 +3,8 @@ import type { IncomingMessage, Server, ServerOptions } from 'node:http'
 import type { Socket } from 'node:net'
 import { type SecureContextOptions, TLSSocket } from 'node:tls'
 import { HearsayError, type Logger } from 'hearsay'
-import { checkOptionTypes, type Credentials, readAuthorities, readCredentials, WatchedFiles } from 'hearsay/internal'
+import { checkOptionTypes } from 'hearsay-common'
+import { type Credentials, readAuthorities, readCredentials, WatchedFiles } from 'hearsay-common/node'
 
 /** The paths of the PEM files for HTTPS. They are loaded again when they are replaced, and by `agent.reload()`. */
 export interface HttpsFiles {

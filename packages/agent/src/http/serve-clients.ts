@@ -1,6 +1,6 @@
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { HandshakeGate, socketShare } from 'hearsay/internal'
+import { HandshakeGate, socketShare } from 'hearsay-common/node'
 import { ClientConnection, type OnEvicted } from '../clients/client-connection.ts'
 import { CHECK_HEADER } from '../services/probes/probe.ts'
 

@@ -2,7 +2,8 @@ import { randomUUID } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { dirname, join } from 'node:path'
 import { type BackupReader, HearsayError } from 'hearsay'
-import { fileChunks, fileError, NODE_FILES } from 'hearsay/internal'
+import { fileChunks, fileError } from 'hearsay-common/io'
+import { NODE_FILES } from 'hearsay-common/node'
 import { extendRequestDeadline } from './request-deadline.ts'
 
 /**

@@ -1,5 +1,5 @@
+import { nearest } from 'hearsay-common'
 import * as v from 'valibot'
-import { nearest } from 'hearsay/internal/base'
 import { RequestError } from './request-error.ts'
 
 /** Limits how much of a client's input is quoted, and compared for a suggestion. */

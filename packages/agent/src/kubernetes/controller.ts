@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Finding, HearsayNode } from 'hearsay'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import type { CatalogApi, DatacenterImport, FederationApi } from 'hearsay/plugins'
 import { ApiServer } from './api-server.ts'
 import { identify, isExported } from './export.ts'

@@ -1,5 +1,5 @@
 import type { Finding } from 'hearsay'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import type { Catalog, ExternalNode } from 'hearsay/plugins'
 import { exportCluster, manifestOf } from './export.ts'
 import type { ClusterState } from './objects.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import { ApiError, type ApiServer } from './api-server.ts'
 import { keyOf, type KubeObject, type Resource } from './objects.ts'
 

@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { checkDelay, checkOptionTypes } from 'hearsay/internal'
+import { checkDelay, checkOptionTypes } from 'hearsay-common'
 import { DNS_LABEL } from './objects.ts'
 
 /** Options for the agent's `kubernetes` option. All agents of one Kubernetes cluster need the same values. */

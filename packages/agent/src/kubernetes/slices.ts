@@ -1,5 +1,5 @@
 import type { Finding } from 'hearsay'
-import { formatIp, isLoopback, parseIp } from 'hearsay/internal/base'
+import { formatIp, isLoopback, parseIp } from 'hearsay-common'
 import { describePort, shortHash } from './definition.ts'
 import { groupBy, keyOf, type KubeSlice, MANAGED_BY, MANAGER, type Port, SERVICE_NAME } from './objects.ts'
 import { problem } from './problems.ts'

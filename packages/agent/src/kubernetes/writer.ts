@@ -1,5 +1,5 @@
 import type { Finding } from 'hearsay'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import { ApiError, type ApiServer } from './api-server.ts'
 import type { Write } from './import.ts'
 import { keyOf } from './objects.ts'

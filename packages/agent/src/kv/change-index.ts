@@ -1,4 +1,4 @@
-import { KeyedListeners } from 'hearsay/internal/base'
+import { KeyedListeners } from 'hearsay-common'
 import type { StrongRange } from 'hearsay/plugins'
 
 const MAX_REMEMBERED_KEYS = 16_384

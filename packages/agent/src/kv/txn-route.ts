@@ -1,4 +1,4 @@
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import { hasRuleFor } from '../consul/acl.ts'
 import { JsonFields } from '../consul/json-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'

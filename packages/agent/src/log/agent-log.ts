@@ -1,4 +1,4 @@
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal } from 'hearsay-common'
 import pino from 'pino'
 import { type AdjustableLogger, type LogLevel } from './log-level.ts'
 import { LogOutput } from './log-output.ts'

@@ -1,4 +1,4 @@
-import { BoundedMap } from 'hearsay/internal/base'
+import { BoundedMap } from 'hearsay-common'
 
 /** At most this many lines of one kind are written per window. More repetitions would add no information. */
 const MAX_LINES = 20

@@ -1,5 +1,5 @@
 import type { Logger } from 'hearsay'
-import { BoundedStream } from 'hearsay/internal'
+import { BoundedStream } from 'hearsay-common/io'
 import { LOG_LEVELS, type LogLevel } from './log-level.ts'
 
 /** One entry of the log. */

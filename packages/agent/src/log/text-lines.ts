@@ -1,4 +1,4 @@
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal } from 'hearsay-common'
 
 /** Fields that are printed in fixed positions. */
 const FIXED_FIELDS = new Set(['time', 'level', 'msg'])

@@ -1,5 +1,5 @@
 import type { HearsayNode, Topic, TopicMessage } from 'hearsay'
-import { DurationHistogram } from 'hearsay/internal/base'
+import { DurationHistogram } from 'hearsay-common'
 
 const TOPIC = 'hearsay/beacon'
 /** Frequent enough for an hourly 99th percentile with a few nodes, and negligible in a large cluster. */

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import type { DurationStats } from 'hearsay'
-import { DurationHistogram } from 'hearsay/internal/base'
+import { DurationHistogram } from 'hearsay-common'
 
 /** The request durations for one route, method and status. */
 export interface RequestTimes {

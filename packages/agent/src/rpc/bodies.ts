@@ -6,12 +6,12 @@ import {
   lamport,
   listOf,
   mapOf,
-  struct,
   type Struct,
+  struct,
   text,
   u16,
   u8,
-} from 'hearsay/internal'
+} from 'hearsay-common/msgpack'
 
 /** The messages of Serf's RPC protocol. Each has a header, followed for most commands by one body. */
 

@@ -1,5 +1,5 @@
+import { BoundedStream } from 'hearsay-common/io'
 import { describe, expect, it } from 'vitest'
-import { BoundedStream } from '../../../hearsay/src/node/bounded-stream.ts'
 import { ClientStreams } from './client-streams.ts'
 
 /** A client's streams with one source of numbers, and the numbers sent so far. */

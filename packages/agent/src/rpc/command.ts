@@ -1,5 +1,5 @@
 import type { HearsayNode } from 'hearsay'
-import type { GoCodec } from 'hearsay/internal'
+import type { GoCodec } from 'hearsay-common/msgpack'
 import type { InfoResponse } from '../http/responses.ts'
 import type { RecentLog } from '../log/recent-log.ts'
 import type { RpcAccess } from './access.ts'

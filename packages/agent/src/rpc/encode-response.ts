@@ -1,4 +1,4 @@
-import { type GoCodec, NO_BYTES } from 'hearsay/internal'
+import { type GoCodec, NO_BYTES } from 'hearsay-common/msgpack'
 import { RESPONSE_HEADER } from './bodies.ts'
 import { NewSpecWriter } from './new-spec-writer.ts'
 

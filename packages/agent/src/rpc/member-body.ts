@@ -1,6 +1,6 @@
 import type { Member } from 'hearsay'
-import { NO_BYTES } from 'hearsay/internal'
-import { parseIp } from 'hearsay/internal/base'
+import { parseIp } from 'hearsay-common'
+import { NO_BYTES } from 'hearsay-common/msgpack'
 import type { MemberBody } from './bodies.ts'
 
 /** Converts a member to RPC form. Suspect members are reported as alive, because Serf has no such status. */

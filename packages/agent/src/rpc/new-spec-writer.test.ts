@@ -1,5 +1,5 @@
 import { decode } from '@msgpack/msgpack'
-import { MsgpackReader, NO_BYTES } from 'hearsay/internal'
+import { MsgpackReader, NO_BYTES } from 'hearsay-common/msgpack'
 import { describe, expect, it } from 'vitest'
 import { NewSpecWriter } from './new-spec-writer.ts'
 

@@ -1,5 +1,5 @@
-import { MsgpackWriter, NO_BYTES } from 'hearsay/internal'
-import { encodeUtf8, utf8Length } from 'hearsay/internal/base'
+import { encodeUtf8, utf8Length } from 'hearsay-common'
+import { MsgpackWriter, NO_BYTES } from 'hearsay-common/msgpack'
 
 /**
  * Writes the current msgpack specification, which Serf agents use for their RPC clients. Unlike the old dialect, it has

@@ -1,5 +1,5 @@
-import { MsgpackReader, ObjectScanner } from 'hearsay/internal'
-import { WireError } from 'hearsay/protocols'
+import { WireError } from 'hearsay-common'
+import { MsgpackReader, ObjectScanner } from 'hearsay-common/msgpack'
 import { REQUEST_HEADER, type RequestHeader } from './bodies.ts'
 import type { RpcCommand } from './command.ts'
 

@@ -1,9 +1,9 @@
 import { createServer, type Server, type Socket } from 'node:net'
-import { formatHostPort } from 'hearsay/internal/base'
+import { formatHostPort } from 'hearsay-common'
 import type { AgentAccess } from '../access/agent-access.ts'
 import { ClientConnection, logEvictions, type OnEvicted } from '../clients/client-connection.ts'
-import { checkListenAddress, listenError } from '../listen-address.ts'
 import type { RpcInfo } from '../http/responses.ts'
+import { checkListenAddress, listenError } from '../listen-address.ts'
 import type { RpcTarget } from './command.ts'
 import { RpcSession } from './rpc-session.ts'
 

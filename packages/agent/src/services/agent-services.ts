@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { checkOptionTypes } from 'hearsay/internal'
+import { checkOptionTypes } from 'hearsay-common'
 import type { HealthStatus } from 'hearsay/plugins'
 import type { CheckDefinition, LocalCheck, LocalService, ServiceDefinition, ServiceOptions } from './api.ts'
 import { maintenanceCheck, reject, toCheck, toDefinitions, toService, uniqueIds } from './definitions.ts'

@@ -1,6 +1,6 @@
 import { HearsayError } from 'hearsay'
+import { errorMessage } from 'hearsay-common'
 import { encodeRecord, MAX_ENTRY_BYTES, MAX_STATE_BYTES, toNode, toService } from 'hearsay/internal'
-import { errorMessage } from 'hearsay/internal/base'
 import type { HealthCheck } from 'hearsay/plugins'
 import type { LocalService, ServiceOptions } from './api.ts'
 import { type Check, maintenanceCheck, reject, toDefinitions } from './definitions.ts'

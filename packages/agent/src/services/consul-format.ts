@@ -1,4 +1,4 @@
-import { nearest } from 'hearsay/internal/base'
+import { nearest } from 'hearsay-common'
 import { JsonFields } from '../consul/json-body.ts'
 import type { CheckDefinition, ServiceDefinition } from './api.ts'
 import { CHECK_FIELDS, reject, SERVICE_FIELDS } from './definitions.ts'

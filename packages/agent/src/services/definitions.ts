@@ -1,7 +1,7 @@
 import { validateHeaderName, validateHeaderValue } from 'node:http'
 import { isIP } from 'node:net'
 import { HearsayError } from 'hearsay'
-import { errorMessage, utf8Length } from 'hearsay/internal/base'
+import { errorMessage, utf8Length } from 'hearsay-common'
 import * as v from 'valibot'
 import { validate } from '../http/validate.ts'
 import type { CheckDefinition, LocalService, ServiceDefinition, ServiceOptions } from './api.ts'

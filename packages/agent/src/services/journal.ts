@@ -1,6 +1,7 @@
 import { constants, open, readFile } from 'node:fs/promises'
 import { HearsayError } from 'hearsay'
-import { fileError, NODE_FILES, writeFileAtomically } from 'hearsay/internal'
+import { fileError, writeFileAtomically } from 'hearsay-common/io'
+import { NODE_FILES } from 'hearsay-common/node'
 import type { Faults } from '../faults.ts'
 
 /** The first line of the file is `{"format":1}`. Later formats must keep that line, with their own number. */

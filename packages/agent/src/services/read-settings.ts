@@ -1,4 +1,4 @@
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import { ConfigError } from '../config/config-error.ts'
 import type { SettingsMap } from '../config/values.ts'
 import type { ServiceOptions } from './api.ts'

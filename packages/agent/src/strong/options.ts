@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { type EtcdOptions, etcdStore, HearsayError } from 'hearsay'
-import { checkOptionTypes } from 'hearsay/internal'
+import { checkOptionTypes } from 'hearsay-common'
 import { type AnyPlugin, embeddedStore, type Plugin } from 'hearsay/plugins'
 
 /** Cannot collide with a replicated store, because their directories never start with a dot. */

@@ -1,6 +1,5 @@
 import type { NodeWarning } from 'hearsay'
-import { WarningRateLimiter } from 'hearsay/internal'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage, WarningRateLimiter } from 'hearsay-common'
 import type { StrongStore } from 'hearsay/plugins'
 import type { ConsulApi } from '../consul/consul-api.ts'
 import { isConsistentRead } from '../consul/query.ts'

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import type { HearsayNode } from 'hearsay'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import { type CheckResult, diagnose } from '../diagnosis/doctor.ts'
 import { gatherFindings } from '../diagnosis/findings.ts'
 import { SCHEMA, type Versioned } from '../http/responses.ts'

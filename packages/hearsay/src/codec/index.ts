@@ -2,8 +2,7 @@
 export { crc32, setCrc32 } from './frame/crc32.ts'
 export { padPkcs7, unpadPkcs7 } from './frame/pkcs7.ts'
 export { Addresses } from './memberlist/addresses.ts'
-export { ByteCounter } from './msgpack/byte-counter.ts'
-export { MsgpackWriter } from './msgpack/writer.ts'
+export { ByteCounter, MsgpackWriter } from 'hearsay-common/msgpack'
 export { PacketCodec } from './packet-codec.ts'
 export {
   decodeKeyResponse,
@@ -19,5 +18,5 @@ export { simWire, VIRTUAL_PORT, virtualAddress } from './sim-wire.ts'
 export { StreamCodec } from './stream-codec.ts'
 export type { StreamRole } from './stream/plain-parser.ts'
 export type { StreamReader } from './stream/stream-reader.ts'
-export { WireError, type WireErrorCode } from '../core/wire-error.ts'
+export { WireError, type WireErrorCode } from 'hearsay-common'
 export type { WireCipher, WireOptions } from './wire-options.ts'

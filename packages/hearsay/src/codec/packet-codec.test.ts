@@ -1,5 +1,7 @@
 import fc from 'fast-check'
+import { Rng, WireError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
+import { mutant } from '../../../../test/fuzz/mutate.ts'
 import {
   foreignDatagrams,
   optionsWith,
@@ -7,13 +9,10 @@ import {
   streamRequests,
   swimDatagrams,
 } from '../../../../test/support/arbitrary-messages.ts'
-import { mutant } from '../../../../test/fuzz/mutate.ts'
 import { vectorCipher } from '../../../../test/vectors/vector-cipher.ts'
-import { Rng } from '../base/rng.ts'
 import { type Message, PACKET, packet, type Packet } from '../core/message.ts'
 import { SWIM_TAGS } from '../membership/swim/messages.ts'
 import { PacketCodec } from './packet-codec.ts'
-import { WireError } from '../core/wire-error.ts'
 import type { WireOptions } from './wire-options.ts'
 
 const KEY = '000102030405060708090a0b0c0d0e0f'

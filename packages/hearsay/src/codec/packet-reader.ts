@@ -1,3 +1,5 @@
+import { WireError } from 'hearsay-common'
+import { isArray, isMap, MsgpackReader, NIL, truncated } from 'hearsay-common/msgpack'
 import { type Message, packet } from '../core/message.ts'
 import { skipChecksum } from './frame/checksum.ts'
 import { COMPOUND, readCompound } from './frame/compound.ts'
@@ -5,8 +7,6 @@ import { COMPRESS, inflate, PACKET_INFLATED_LIMIT } from './frame/compression.ts
 import { skipLabel } from './frame/label.ts'
 import { WIRE_IDS } from './memberlist/message-ids.ts'
 import { MessageReader } from './memberlist/message-reader.ts'
-import { isArray, isMap, NIL, MsgpackReader, truncated } from './msgpack/reader.ts'
-import { WireError } from '../core/wire-error.ts'
 import type { WireCipher, WireOptions } from './wire-options.ts'
 
 /** The maximum nesting depth of compound and compressed messages. Legitimate senders need 2. */

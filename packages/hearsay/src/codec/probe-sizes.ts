@@ -1,7 +1,7 @@
+import { ByteCounter } from 'hearsay-common/msgpack'
 import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import { type Ack, type Ping, SWIM_TAGS, type SwimMessage } from '../membership/swim/messages.ts'
-import { ByteCounter } from './msgpack/byte-counter.ts'
 
 type SizeOf = (message: Message) => number
 

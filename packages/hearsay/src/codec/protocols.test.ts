@@ -1,4 +1,5 @@
 import fc from 'fast-check'
+import { WireError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import {
   BUILT_IN_PROTOCOLS,
@@ -7,7 +8,6 @@ import {
   envelopes,
 } from '../../../../test/support/arbitrary-envelopes.ts'
 import { type Envelope, envelope, FIRST_APPLICATION_PROTOCOL } from '../core/protocol.ts'
-import { WireError } from '../core/wire-error.ts'
 import {
   HEARTBEAT_PROTOCOL,
   HYPARVIEW_PROTOCOL,

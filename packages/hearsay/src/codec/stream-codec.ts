@@ -1,10 +1,10 @@
+import { MsgpackWriter } from 'hearsay-common/msgpack'
 import type { Message } from '../core/message.ts'
 import { compress } from './frame/compression.ts'
 import { labelHeader } from './frame/label.ts'
 import { Addresses } from './memberlist/addresses.ts'
 import { MessageReader } from './memberlist/message-reader.ts'
 import { MessageWriter } from './memberlist/message-writer.ts'
-import { MsgpackWriter } from './msgpack/writer.ts'
 import type { StreamRole } from './stream/plain-parser.ts'
 import {
   ENCRYPTED,

@@ -1,4 +1,4 @@
-import { formatHostPort, formatIp, normalizeIp, parseIp } from '../base/ip.ts'
+import { formatHostPort, formatIp, normalizeIp, parseIp } from 'hearsay-common'
 import type { PeerId } from './env.ts'
 
 /** The IP address and port on which a peer listens. */

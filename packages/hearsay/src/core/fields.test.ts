@@ -1,10 +1,9 @@
 import fc from 'fast-check'
+import { VarintReader, WireError } from 'hearsay-common'
+import { MsgpackWriter } from 'hearsay-common/msgpack'
 import { describe, expect, it } from 'vitest'
-import { VarintReader } from '../base/varint.ts'
-import { AddressBook } from './address-book.ts'
 import { Addresses } from '../codec/memberlist/addresses.ts'
-import { MsgpackWriter } from '../codec/msgpack/writer.ts'
-import { WireError } from './wire-error.ts'
+import { AddressBook } from './address-book.ts'
 import { type Field, list, repeatedText, TEXT } from './fields.ts'
 
 const addresses = new Addresses(new AddressBook(), () => 7946)

@@ -1,8 +1,6 @@
-import type { PeerId } from './env.ts'
-import { decodeUtf8, encodeUtf8 } from '../base/utf8.ts'
-import type { VarintReader } from '../base/varint.ts'
+import { decodeUtf8, encodeUtf8, type VarintReader, WireError } from 'hearsay-common'
 import type { Address } from './address-book.ts'
-import { WireError } from './wire-error.ts'
+import type { PeerId } from './env.ts'
 
 /** The destination of encoded bytes. It either stores them or only counts them. */
 export interface Sink {

@@ -1,7 +1,7 @@
+import type { Steps } from 'hearsay-common'
 import type { PeerId } from './env.ts'
 import type { LayerEvent } from './event.ts'
 import type { Message } from './message.ts'
-import type { Steps } from './steps.ts'
 
 /**
  * A protocol, written as a synchronous state machine with four inputs. All output goes through its {@link Env}.

@@ -1,5 +1,5 @@
+import { OptionError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { OptionError } from '../base/option-error.ts'
 import { AddressBook } from './address-book.ts'
 import { type Addresses, record, TEXT } from './fields.ts'
 import type { Message } from './message.ts'

@@ -1,11 +1,8 @@
-import { errorMessage } from '../base/errors.ts'
-import { OptionError } from '../base/option-error.ts'
-import { VarintReader } from '../base/varint.ts'
+import { errorMessage, OptionError, VarintReader, WireError } from 'hearsay-common'
 import type { LayerEvent } from './event.ts'
 import { type Addresses, type Field, type Sink, UINT } from './fields.ts'
 import type { Message } from './message.ts'
 import type { Signer } from './signatures.ts'
-import { WireError } from './wire-error.ts'
 
 /** The lowest protocol id that applications may use. Lower ids are reserved for hearsay. */
 export const FIRST_APPLICATION_PROTOCOL = 1000

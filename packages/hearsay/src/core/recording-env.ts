@@ -1,5 +1,4 @@
-import { Rng } from '../base/rng.ts'
-import { TimingWheel } from '../base/timing-wheel.ts'
+import { Rng, TimingWheel } from 'hearsay-common'
 import type { Channel, Env, PeerId, TimerId } from './env.ts'
 import type { LayerEvent } from './event.ts'
 import type { Layer } from './layer.ts'

@@ -1,9 +1,9 @@
+import type { Steps } from 'hearsay-common'
 import type { Channel, Env, PeerId, TimerId } from './env.ts'
 import type { LayerEvent, UndeliverableEvent, UnreachableEvent } from './event.ts'
 import type { Layer } from './layer.ts'
 import { type Message, PACKET, type Packet } from './message.ts'
 import { type Envelope, envelope, isEnvelope, type Protocol } from './protocol.ts'
-import type { Steps } from './steps.ts'
 import { WrappedEnv } from './wrapped-env.ts'
 
 /** Receives a layer's events in place of the layers above it. */

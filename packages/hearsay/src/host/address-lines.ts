@@ -1,4 +1,4 @@
-import { type HostPort, parseAddress } from '../base/address.ts'
+import { type HostPort, parseAddress } from 'hearsay-common'
 
 /**
  * Parses one address per line, ignoring blank lines and `#` comments.

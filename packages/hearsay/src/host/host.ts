@@ -1,6 +1,6 @@
+import type { FileSystem } from 'hearsay-common/io'
 import type { TimerId } from '../core/env.ts'
 import type { RecordStorage } from '../core/record-storage.ts'
-import type { FileSystem } from './file-system.ts'
 import type { Network } from './network.ts'
 import type { SeedSource } from './seed-source.ts'
 

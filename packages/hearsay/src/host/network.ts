@@ -1,4 +1,4 @@
-import type { NodeWarning } from '../base/errors.ts'
+import type { NodeWarning } from 'hearsay-common'
 import type { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
 

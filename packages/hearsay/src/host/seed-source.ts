@@ -1,4 +1,4 @@
-import type { HostPort } from '../base/address.ts'
+import type { HostPort } from 'hearsay-common'
 
 /** A discovery mechanism that returns member addresses. It is queried again each time the node checks its seeds. */
 export interface SeedSource {

@@ -1,6 +1,4 @@
-import type { DurationStats } from '../base/duration-histogram.ts'
-import type { NodeWarning } from '../base/errors.ts'
-import type { Overrides } from '../base/overrides.ts'
+import type { DurationStats, NodeWarning, Overrides } from 'hearsay-common'
 import type { TransportStates, TransportKind } from '../core/ports.ts'
 import type { SerfOptions } from '../membership/serf/options.ts'
 import type { ProfileName, SwimOptions } from '../membership/swim/options.ts'

@@ -1,5 +1,5 @@
-import { badOption } from '../base/errors.ts'
-import { decodeTags, WireError } from '../codec/index.ts'
+import { badOption, WireError } from 'hearsay-common'
+import { decodeTags } from '../codec/index.ts'
 import type { MemberView } from '../core/ports.ts'
 import { instanceIn, readCluster } from './metadata.ts'
 import type { AnyPlugin } from './plugin.ts'

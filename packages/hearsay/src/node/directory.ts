@@ -1,6 +1,4 @@
-import { sameBytes } from '../base/bytes.ts'
-import type { NodeWarning } from '../base/errors.ts'
-import { randomInt } from '../base/rng.ts'
+import { type NodeWarning, randomInt, sameBytes } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type {
   MemberGoneEvent,

@@ -1,12 +1,9 @@
 import type { EventEmitter } from 'events'
-import { STREAM_OPTION_TYPES } from './bounded-stream.ts'
-import { checkOptionTypes } from './option-types.ts'
-import { checkString, type NodeWarning } from '../base/errors.ts'
+import { checkOptionTypes, checkString, type NodeWarning, WarningRateLimiter } from 'hearsay-common'
+import { safely, STREAM_OPTION_TYPES } from 'hearsay-common/io'
 import type { BaseNodeEvent, Logger } from './api.ts'
 import { EventStream, type EventStreamOptions } from './event-stream.ts'
 import type { PluginEvent } from './plugin.ts'
-import { safely } from './safely.ts'
-import { WarningRateLimiter } from './warning-rate-limiter.ts'
 
 /** Delivers a node's events to its plugins, its event streams and its listeners. */
 export class EventDispatcher {

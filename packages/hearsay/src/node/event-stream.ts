@@ -1,4 +1,4 @@
-import { BoundedStream, type BoundedStreamOptions } from './bounded-stream.ts'
+import { BoundedStream, type BoundedStreamOptions } from 'hearsay-common/io'
 
 /** The properties that every item of `node.events()` has. */
 export interface TimedEvent {

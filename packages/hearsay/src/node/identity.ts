@@ -1,10 +1,16 @@
 import { concatBytes, hexToBytes } from '@noble/hashes/utils.js'
-import { badOption, checkString, HearsayError } from '../base/errors.ts'
-import { toHex } from '../base/hex.ts'
-import { decodeUtf8, encodeUtf8, utf8Length } from '../base/utf8.ts'
+import {
+  badOption,
+  checkOptionTypes,
+  checkString,
+  decodeUtf8,
+  encodeUtf8,
+  HearsayError,
+  toHex,
+  utf8Length,
+} from 'hearsay-common'
 import { type HostCrypto, SIGNATURE_BYTES, SIGNING_KEY_BYTES } from '../host/host.ts'
 import { MAX_NAME_BYTES } from '../membership/swim/limits.ts'
-import { checkOptionTypes } from './option-types.ts'
 
 /** An Ed25519 key pair of a member or an operator, as text. */
 export interface KeyPair {

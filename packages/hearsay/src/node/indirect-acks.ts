@@ -1,5 +1,4 @@
-import { BoundedMap } from '../base/bounded-map.ts'
-import { encodeUtf8 } from '../base/utf8.ts'
+import { BoundedMap, encodeUtf8 } from 'hearsay-common'
 import type { Message } from '../core/message.ts'
 import { MAX_SIGNATURE_BYTES, type Signatures, type Signer } from '../core/signatures.ts'
 import {

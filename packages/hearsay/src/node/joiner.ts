@@ -1,8 +1,7 @@
+import { errorMessage, HearsayError, type HostPort } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
-import type { HostPort } from '../base/address.ts'
-import type { JoinResult } from './api.ts'
-import { errorMessage, HearsayError } from '../base/errors.ts'
 import type { NodeHost } from '../host/host.ts'
+import type { JoinResult } from './api.ts'
 
 const JOIN_TIMEOUT_MS = 15_000
 

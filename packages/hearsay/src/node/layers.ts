@@ -1,4 +1,4 @@
-import { Fifo } from '../base/fifo.ts'
+import { Fifo } from 'hearsay-common'
 import type { Channel, Env, PeerId, TimerId } from '../core/env.ts'
 import type { LayerEvent } from '../core/event.ts'
 import type { Layer } from '../core/layer.ts'

@@ -1,4 +1,4 @@
-import { checkDelay, checkOptionTypes } from './option-types.ts'
+import { checkDelay, checkOptionTypes } from 'hearsay-common'
 
 /** Options for `node.leave()`. */
 export interface LeaveOptions {

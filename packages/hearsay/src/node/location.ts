@@ -1,4 +1,4 @@
-import { badOption } from '../base/errors.ts'
+import { badOption } from 'hearsay-common'
 import type { MemberLocation } from '../core/ports.ts'
 
 /** The location of a member that has neither a region nor a zone. */

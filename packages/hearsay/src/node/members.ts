@@ -1,4 +1,4 @@
-import { DurationHistogram } from '../base/duration-histogram.ts'
+import { DurationHistogram } from 'hearsay-common'
 import { decodeTags } from '../codec/index.ts'
 import type { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'

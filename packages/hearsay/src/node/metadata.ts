@@ -1,7 +1,4 @@
-import { hashText } from '../base/text-hash.ts'
-import { decodeUtf8, encodeUtf8 } from '../base/utf8.ts'
-import { VarintReader, writeVarint } from '../base/varint.ts'
-import { badOption } from '../base/errors.ts'
+import { badOption, decodeUtf8, encodeUtf8, hashText, VarintReader, writeVarint } from 'hearsay-common'
 import type { MemberLocation } from '../core/ports.ts'
 import { FIRST_APPLICATION_PROTOCOL, type Protocol } from '../core/protocol.ts'
 import { isLocationName, NO_LOCATION } from './location.ts'

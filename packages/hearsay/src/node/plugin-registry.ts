@@ -1,7 +1,7 @@
-import { badOption, errorMessage, HearsayError, type NodeWarning } from '../base/errors.ts'
+import { badOption, errorMessage, HearsayError, type NodeWarning } from 'hearsay-common'
+import { forkSignal } from 'hearsay-common/io'
 import type { Host } from '../host/host.ts'
 import type { Finding } from '../transport/ports.ts'
-import { forkSignal } from './fork-signal.ts'
 import { DEFAULT_LEAVE_TIMEOUT_MS, type Drain, type LeaveOptions, type UnconfirmedState } from './leave.ts'
 import type { AnyPlugin, PluginContext, PluginEvent } from './plugin.ts'
 

@@ -1,5 +1,6 @@
+import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, expectTypeOf, it } from 'vitest'
-import type { HearsayNode, NodeWarning } from '../index.ts'
+import type { HearsayNode } from '../index.ts'
 import {
   type AnyPlugin,
   defineProtocol,

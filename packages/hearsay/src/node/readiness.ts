@@ -1,4 +1,4 @@
-import type { NodeWarning } from '../base/errors.ts'
+import type { NodeWarning } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type { Host } from '../host/host.ts'
 import type { Finding } from '../transport/ports.ts'

@@ -1,6 +1,4 @@
-import { type HostPort, parseAddress } from '../base/address.ts'
-import { errorMessage, type NodeWarning } from '../base/errors.ts'
-import { formatHostPort } from '../base/ip.ts'
+import { errorMessage, formatHostPort, type HostPort, type NodeWarning, parseAddress } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type { Membership } from '../core/ports.ts'
 import type { NodeHost } from '../host/host.ts'

@@ -1,6 +1,11 @@
-import { badOption, HearsayError } from '../base/errors.ts'
-import type { Overrides } from '../base/overrides.ts'
-import { utf8Length } from '../base/utf8.ts'
+import {
+  badOption,
+  HearsayError,
+  type OptionTypes,
+  type Overrides,
+  unknownNameMessage,
+  utf8Length,
+} from 'hearsay-common'
 import { encodeTags } from '../codec/index.ts'
 import { MAX_DATAGRAM_BYTES } from '../codec/packet-codec.ts'
 import type { MemberLocation } from '../core/ports.ts'
@@ -13,7 +18,6 @@ import { type StormOptions, stormOptions } from '../transport/storm-api.ts'
 import type { BaseNodeOptions, Dialect, Logger } from './api.ts'
 import { type StrictSettings, strictSettings } from './identity.ts'
 import { checkLocation } from './location.ts'
-import { type OptionTypes, unknownNameMessage } from './option-types.ts'
 
 /** Every push-pull exchange carries the whole event buffer, at one byte per empty slot. Serf uses 512 slots. */
 const MAX_EVENT_BUFFER = 65_536

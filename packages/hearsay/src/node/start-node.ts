@@ -1,15 +1,16 @@
 import { EventEmitter } from 'events'
-import { checkDelay, checkOptionTypes } from './option-types.ts'
-import { parseAddress } from '../base/address.ts'
 import {
   assertNotAborted,
   badOption,
+  checkDelay,
+  checkOptionTypes,
   checkString,
   errorMessage,
   HearsayError,
   isError,
   type NodeWarning,
-} from '../base/errors.ts'
+  parseAddress,
+} from 'hearsay-common'
 import { Addresses } from '../codec/memberlist/addresses.ts'
 import type { Env, PeerId } from '../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../core/event.ts'
@@ -17,8 +18,8 @@ import type { Layer } from '../core/layer.ts'
 import type { MembershipEvent, MemberView } from '../core/ports.ts'
 import { envelopeTag, isEnvelope, type Protocol } from '../core/protocol.ts'
 import type { NodeHost } from '../host/host.ts'
-import { Serf } from '../membership/serf/serf.ts'
 import { SERF_TAGS } from '../membership/serf/messages.ts'
+import { Serf } from '../membership/serf/serf.ts'
 import { PART_OVERHEAD } from '../membership/swim/gossiper.ts'
 import { type Alive, SWIM_TAGS } from '../membership/swim/messages.ts'
 import { Swim } from '../membership/swim/swim.ts'

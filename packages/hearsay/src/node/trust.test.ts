@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
+import { toHex } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { toHex } from '../base/hex.ts'
 import { createKeyPair, createNode, issueCertificate, type StrictOptions } from '../index.ts'
 import { NodeCrypto } from '../platform/node-crypto.ts'
 import { strictSettings } from './identity.ts'

@@ -1,11 +1,17 @@
 import { concatBytes } from '@noble/hashes/utils.js'
-import { BoundedMap } from '../base/bounded-map.ts'
-import { sameBytes } from '../base/bytes.ts'
-import { HearsayError, type NodeWarning } from '../base/errors.ts'
-import { Slab } from '../base/slab.ts'
-import { hashText } from '../base/text-hash.ts'
-import { decodeUtf8, encodeUtf8 } from '../base/utf8.ts'
-import { VarintReader, varintLength, writeVarint } from '../base/varint.ts'
+import {
+  BoundedMap,
+  decodeUtf8,
+  encodeUtf8,
+  hashText,
+  HearsayError,
+  type NodeWarning,
+  sameBytes,
+  Slab,
+  varintLength,
+  VarintReader,
+  writeVarint,
+} from 'hearsay-common'
 import type { Signatures, SignedStatement, Signer, Statement, Verification } from '../core/signatures.ts'
 import { type HostCrypto, SIGNATURE_BYTES, SIGNING_KEY_BYTES, type SigningKey, type Verifier } from '../host/host.ts'
 import { MAX_NAME_BYTES } from '../membership/swim/limits.ts'

@@ -3,9 +3,7 @@ import { once } from 'node:events'
 import { isIP, isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { HostPort } from '../base/address.ts'
-import { HearsayError } from '../base/errors.ts'
-import { isUnspecified, parseIp } from '../base/ip.ts'
+import { HearsayError, type HostPort, isUnspecified, parseIp } from 'hearsay-common'
 import { lookUpHost } from './discovery/look-up-host.ts'
 
 /** Addresses that are reserved for documentation (RFC 3849, RFC 5737), so that only a default route leads to them. */

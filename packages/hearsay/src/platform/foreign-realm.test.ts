@@ -1,9 +1,9 @@
 import { runInNewContext } from 'node:vm'
+import { bindError } from 'hearsay-common/node'
 import { describe, expect, it } from 'vitest'
-import { virtualNetwork } from '../testing/index.ts'
-import { bindError } from './bind-error.ts'
-import { Joiner } from '../node/joiner.ts'
 import type { NodeHost } from '../host/host.ts'
+import { Joiner } from '../node/joiner.ts'
+import { virtualNetwork } from '../testing/index.ts'
 
 /** Evaluates an expression in another realm, whose objects fail `instanceof` here, as they can under Jest. */
 function foreign<T>(source: string): T {

@@ -1,6 +1,5 @@
 import { networkInterfaces } from 'node:os'
-import { parseAddress } from '../base/address.ts'
-import { isLoopback, parseIp } from '../base/ip.ts'
+import { isLoopback, parseAddress, parseIp } from 'hearsay-common'
 import type { Plugin } from '../node/plugin.ts'
 
 /**

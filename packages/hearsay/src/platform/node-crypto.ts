@@ -9,9 +9,9 @@ import {
   sign,
   verify,
 } from 'node:crypto'
+import { plainView } from 'hearsay-common/node'
 import { type HostCrypto, SIGNING_KEY_BYTES, type SigningKey, type Verifier } from '../host/host.ts'
 import { NoiseHandshake } from './noise.ts'
-import { plainView } from './plain-view.ts'
 
 const NONCE_BYTES = 12
 const TAG_BYTES = 16

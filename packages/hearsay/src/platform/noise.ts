@@ -8,8 +8,8 @@ import {
   generateKeyPairSync,
   type KeyObject,
 } from 'node:crypto'
+import { plainView } from 'hearsay-common/node'
 import type { Handshake, RecordCipher } from '../host/host.ts'
-import { plainView } from './plain-view.ts'
 
 // Section numbers and one-letter names are those of the Noise Protocol Framework, revision 34.
 

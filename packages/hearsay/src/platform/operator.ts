@@ -1,4 +1,4 @@
-import { badOption } from '../base/errors.ts'
+import { badOption, checkOptionTypes } from 'hearsay-common'
 import {
   checkProof,
   describeProof,
@@ -8,7 +8,6 @@ import {
 } from '../features/evidence/index.ts'
 import { type KeyChange, signKeyChange } from '../features/keys/index.ts'
 import { newKeyPair, type StrictOptions, strictSettings } from '../node/identity.ts'
-import { checkOptionTypes } from '../node/option-types.ts'
 import { Trust } from '../node/trust.ts'
 import { NodeCrypto } from './node-crypto.ts'
 

@@ -1,15 +1,21 @@
 import cluster from 'node:cluster'
 import { hostname } from 'node:os'
-import { type HostPort, parseAddress } from '../base/address.ts'
-import { badOption, HearsayError } from '../base/errors.ts'
-import { isLoopback, isUnspecified, parseIp } from '../base/ip.ts'
-import type { OptionTypes } from '../node/option-types.ts'
+import {
+  badOption,
+  HearsayError,
+  type HostPort,
+  isLoopback,
+  isUnspecified,
+  type OptionTypes,
+  parseAddress,
+  parseIp,
+} from 'hearsay-common'
+import type { TlsFiles } from 'hearsay-common/node'
 import type { AnyPlugin } from '../node/plugin.ts'
 import { DEFAULT_PORT } from '../node/settings.ts'
 import type { NodePlan } from '../node/start-node.ts'
 import { planNode, type PortableNodeOptions } from '../plugins/plan-node.ts'
 import { parseSeedSource } from './discovery/parse-seed.ts'
-import type { TlsFiles } from './tls/credentials.ts'
 
 /** The network transport for packets. See {@link SocketOptions.transport}. */
 export type Transport = 'udp+tcp' | 'tcp' | 'alertmanager-tls'

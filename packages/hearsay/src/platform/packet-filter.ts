@@ -1,7 +1,7 @@
+import { formatHostPort, formatIp } from 'hearsay-common'
 import type { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
 import type { TransportKind } from '../core/ports.ts'
-import { formatHostPort, formatIp } from '../base/ip.ts'
 import type { Host } from '../host/host.ts'
 import type { Network, NetworkListener, Socket, SocketListener } from '../host/network.ts'
 import type { SocketNetwork } from './socket-network.ts'

@@ -1,4 +1,4 @@
-import type { NodeWarning } from '../base/errors.ts'
+import type { NodeWarning } from 'hearsay-common'
 import type { Plugin } from '../node/plugin.ts'
 
 /** The warnings that mean that a node is not in its cluster, and will not be until someone intervenes. */

@@ -1,6 +1,5 @@
 import { hostname } from 'node:os'
-import { type HostPort, parseAddress } from '../base/address.ts'
-import { formatHostPort } from '../base/ip.ts'
+import { formatHostPort, type HostPort, parseAddress } from 'hearsay-common'
 import type { AnyPlugin, Plugin } from '../node/plugin.ts'
 import { DEFAULT_PORT } from '../node/settings.ts'
 import type { NodeOptions } from './options.ts'

@@ -1,6 +1,6 @@
 import type { Socket as NetSocket } from 'node:net'
+import { plainView } from 'hearsay-common/node'
 import type { Socket, SocketError, SocketListener } from '../host/network.ts'
-import { plainView } from './plain-view.ts'
 import type { TimerDriver } from './timer-driver.ts'
 
 /** Adapts a TCP or TLS socket to the host's {@link Socket}. */

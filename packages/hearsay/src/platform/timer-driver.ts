@@ -1,7 +1,7 @@
-import { TimerHeap } from '../base/timer-heap.ts'
+import { TimerHeap } from 'hearsay-common'
+import { rethrowLater } from 'hearsay-common/io'
 import type { TimerId } from '../core/env.ts'
 import type { TimerTarget } from '../host/host.ts'
-import { rethrowLater } from '../node/safely.ts'
 import { PausableClock } from './pausable-clock.ts'
 
 /** A timer that fires later than this indicates a blocked event loop. Smaller delays are normal jitter. */

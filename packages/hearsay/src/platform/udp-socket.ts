@@ -1,8 +1,8 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
-import { parseIp } from '../base/ip.ts'
+import { parseIp } from 'hearsay-common'
+import { plainView } from 'hearsay-common/node'
 import type { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
-import { plainView } from './plain-view.ts'
 
 /** Absorbs bursts while the event loop is busy. With the OS default, two thirds of a burst are lost. */
 const RECEIVE_BUFFER_BYTES = 4 << 20

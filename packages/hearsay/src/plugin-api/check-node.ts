@@ -1,4 +1,4 @@
-import { badOption } from '../base/errors.ts'
+import { badOption } from 'hearsay-common'
 
 /** @throws {HearsayError} `ERR_BAD_OPTION` unless the value is a node with pub/sub. */
 export function checkNode(node: unknown): void {

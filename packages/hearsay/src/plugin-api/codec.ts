@@ -1,5 +1,4 @@
-import { isUint8Array } from '../base/bytes.ts'
-import { badOption, errorMessage, HearsayError } from '../base/errors.ts'
+import { badOption, errorMessage, HearsayError, isUint8Array } from 'hearsay-common'
 import { decodeStructured, encodeStructured } from './structured-codec.ts'
 
 /**

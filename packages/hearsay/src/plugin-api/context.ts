@@ -1,4 +1,4 @@
-import { errorMessage } from '../base/errors.ts'
+import { errorMessage } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type { Member } from '../node/api.ts'
 import type { PluginContext, ProtocolPeers } from '../node/plugin.ts'

@@ -1,4 +1,4 @@
-import { fileError } from '../host/file-error.ts'
+import { fileError } from 'hearsay-common/io'
 import type { Plugin } from '../node/plugin.ts'
 import type { Finding } from '../transport/ports.ts'
 

@@ -1,4 +1,4 @@
-import { HearsayError } from '../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { Drain } from '../node/leave.ts'
 import type { Context } from './context.ts'
 

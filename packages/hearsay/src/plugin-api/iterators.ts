@@ -1,5 +1,5 @@
-import { BoundedStream, type BoundedStreamOptions, STREAM_OPTION_TYPES } from '../node/bounded-stream.ts'
-import { checkOptionTypes } from '../node/option-types.ts'
+import { checkOptionTypes } from 'hearsay-common'
+import { BoundedStream, type BoundedStreamOptions, STREAM_OPTION_TYPES } from 'hearsay-common/io'
 import type { Context } from './context.ts'
 
 /** The async iterators over one source. */

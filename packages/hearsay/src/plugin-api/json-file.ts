@@ -1,8 +1,5 @@
-import { parseAddress } from '../base/address.ts'
-import { HearsayError, type HearsayErrorCode } from '../base/errors.ts'
-import { decodeUtf8, encodeUtf8 } from '../base/utf8.ts'
-import { assertRegularFile, fileError } from '../host/file-error.ts'
-import type { FileSystem } from '../host/file-system.ts'
+import { decodeUtf8, encodeUtf8, HearsayError, type HearsayErrorCode, parseAddress } from 'hearsay-common'
+import { assertRegularFile, fileError, type FileSystem } from 'hearsay-common/io'
 import type { PluginContext } from '../node/plugin.ts'
 import { type DiskMonitor, diskMonitor } from './disk-monitor.ts'
 

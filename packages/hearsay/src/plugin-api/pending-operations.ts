@@ -1,4 +1,4 @@
-import { HearsayError } from '../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { Host } from '../host/host.ts'
 
 /** An asynchronous operation that can be canceled by an abort signal, by its owner, or by an idle timeout. */

@@ -1,7 +1,8 @@
+import { clock, mailbox } from 'hearsay-extras'
 import { describe, expect, it } from 'vitest'
 import { GCounter, type HearsayNode } from '../index.ts'
+import { catalog, ring } from '../plugins/index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../testing/index.ts'
-import { catalog, clock, mailbox, ring } from '../plugins/index.ts'
 
 interface Handle {
   ready(options?: { readonly timeoutMs?: number; readonly signal?: AbortSignal }): Promise<void>

@@ -1,6 +1,4 @@
-import { HearsayError } from '../base/errors.ts'
-import { escapeForTerminal } from '../base/escape-for-terminal.ts'
-import { checkDelay, checkOptionTypes } from '../node/option-types.ts'
+import { checkDelay, checkOptionTypes, escapeForTerminal, HearsayError } from 'hearsay-common'
 import type { Finding } from '../transport/ports.ts'
 import type { Context } from './context.ts'
 import type { PendingOperations } from './pending-operations.ts'

@@ -1,5 +1,4 @@
-import { HearsayError } from '../base/errors.ts'
-import { checkSignalOption } from '../node/option-types.ts'
+import { checkSignalOption, HearsayError } from 'hearsay-common'
 import type { Env, PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import { WrappedEnv } from '../core/wrapped-env.ts'

@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
+import { DecodeError } from 'hearsay-common'
 import { describe, expect, expectTypeOf, it } from 'vitest'
-import { DecodeError } from '../base/encoding/decode-error.ts'
 import { virtualNetwork } from '../testing/index.ts'
 import { decodeStructured, encodeStructured } from './structured-codec.ts'
 

@@ -1,9 +1,5 @@
-import { isUint8Array } from '../base/bytes.ts'
-import { HearsayError } from '../base/errors.ts'
-import { hasLoneSurrogate } from '../base/utf8.ts'
-import { ByteReader } from '../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../base/encoding/byte-writer.ts'
-import { isPlainObject } from '../base/encoding/plain-value.ts'
+import { ByteReader, ByteWriter, hasLoneSurrogate, HearsayError, isUint8Array } from 'hearsay-common'
+import { isPlainObject } from '../codec/plain-value.ts'
 
 const MAX_NESTING = 64
 /** Parsing a longer bigint would block the event loop. */

@@ -1,4 +1,4 @@
-import type { Steps } from '../core/steps.ts'
+import type { Steps } from 'hearsay-common'
 import type { Host } from '../host/host.ts'
 
 /** How long a loop of awaited calls may keep the event loop from turning. */

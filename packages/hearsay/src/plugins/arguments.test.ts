@@ -1,6 +1,7 @@
 import { EventEmitter } from 'events'
+import { HearsayError } from 'hearsay-common'
+import { clock, endpointState, gossipsub, mailbox, relay, rumor } from 'hearsay-extras'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { HearsayError } from '../base/errors.ts'
 import {
   BoundedCounter,
   DdSketch,
@@ -17,20 +18,7 @@ import {
   TopK,
 } from '../index.ts'
 import { virtualNetwork } from '../testing/index.ts'
-import {
-  cache,
-  catalog,
-  clock,
-  embeddedStore,
-  endpointState,
-  federation,
-  gossipsub,
-  mailbox,
-  relay,
-  rumor,
-  ring,
-  singleton,
-} from './index.ts'
+import { cache, catalog, embeddedStore, federation, ring, singleton } from './index.ts'
 
 /** A valid value of a parameter, and values that must be rejected. */
 interface Parameter {
@@ -674,7 +662,7 @@ describe('invalid arguments', () => {
   it.each(['mailbox', 'ring', 'singleton', 'crossValidation', 'store'] as const)(
     '%s() refuses options',
     async (plugin) => {
-      const create = (await import('./index.ts'))[plugin] as (options: object) => unknown
+      const create = { ...(await import('./index.ts')), mailbox }[plugin] as (options: object) => unknown
       expect(() => create({ durable: './data' })).toThrow(`${plugin}() takes no options: pass them to node.`)
     },
   )

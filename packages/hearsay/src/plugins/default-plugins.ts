@@ -1,4 +1,4 @@
-import type { Overrides } from '../base/overrides.ts'
+import type { OptionTypes, Overrides } from 'hearsay-common'
 import { accrual, type AccrualPluginOptions } from '../features/accrual/index.ts'
 import { aggregate, type AggregationSettings } from '../features/aggregate/index.ts'
 import { alertmanager } from '../features/alertmanager/index.ts'
@@ -15,7 +15,6 @@ import { snapshot, type SnapshotOptions } from '../features/snapshot/index.ts'
 import { store } from '../features/store/index.ts'
 import { pubsub, type RetentionOptions } from '../features/topics/index.ts'
 import type { BaseNodeOptions } from '../node/api.ts'
-import type { OptionTypes } from '../node/option-types.ts'
 import type { AnyPlugin } from '../node/plugin.ts'
 
 /** The options of `createNode()` that configure the default plugins. */

@@ -39,27 +39,7 @@ export {
   type ServiceRegistration,
   type WatchOptions,
 } from '../features/catalog/index.ts'
-export {
-  clock,
-  type ClockApi,
-  type ClockOffset,
-  type ClockOptions,
-  type ClockWaitOptions,
-  type ClusterClock,
-  type ClusterTime,
-} from '../features/clock/index.ts'
 export { crossValidation } from '../features/cross-validation/index.ts'
-export {
-  endpointState,
-  type EndpointChange,
-  type EndpointState,
-  type EndpointStateApi,
-  type EndpointStateEvents,
-  type EndpointStateOptions,
-  type EndpointStateStats,
-  type MemberState,
-  type VersionedValue,
-} from '../features/endpoint-state/index.ts'
 export {
   federation,
   type Datacenter,
@@ -77,42 +57,7 @@ export {
   type ServiceReplica,
   type WanNode,
 } from '../features/federation/index.ts'
-export {
-  gossipsub,
-  type Gossipsub,
-  type GossipsubApi,
-  type GossipsubEvents,
-  type GossipsubMessage,
-  type GossipsubPluginOptions,
-  type GossipsubReceipt,
-  type GossipsubStats,
-  type GossipsubSubscribeOptions,
-  type GossipsubSubscription,
-  type GossipsubVerdict,
-} from '../features/gossipsub/index.ts'
-export {
-  mailbox,
-  type ExpiredMessage,
-  type Mailbox,
-  type MailboxApi,
-  type MailboxMessage,
-  type MailboxOptions,
-  type MailboxSendOptions,
-  type MailboxSendResult,
-  type MailboxStatus,
-  type MailboxWriteOptions,
-} from '../features/mailbox/index.ts'
 export type { SendOptions } from '../plugin-api/sending.ts'
-export {
-  relay,
-  type Relay,
-  type RelayApi,
-  type RelayBatch,
-  type RelayEvents,
-  type RelayItem,
-  type RelayPluginOptions,
-  type RelayStats,
-} from '../features/relay/index.ts'
 export {
   ring,
   type BalanceOptions,
@@ -151,15 +96,6 @@ export type {
   StrongTransaction,
 } from '../features/strong-store/api.ts'
 export { embeddedStore, type EmbeddedStoreApi, type EmbeddedStoreOptions } from '../features/strong-store/embedded.ts'
-export {
-  rumor,
-  type ReceivedRumor,
-  type RumorApi,
-  type RumorEvents,
-  type RumorPluginOptions,
-  type Rumors,
-  type RumorStats,
-} from '../features/rumor/index.ts'
 
 // Default plugins, for `context.use()`
 export { aggregate, type AggregateApi } from '../features/aggregate/index.ts'
@@ -174,9 +110,8 @@ export { serf, type SerfApi } from '../features/serf/index.ts'
 export { store, type StoreApi } from '../features/store/index.ts'
 
 // Writing a plugin
-export { HearsayError, type NodeWarning } from '../base/errors.ts'
-export { OptionError } from '../base/option-error.ts'
-export type { FileHandle, FileStatus, FileSystem } from '../host/file-system.ts'
+export { HearsayError, type NodeWarning, OptionError, WireError } from 'hearsay-common'
+export type { FileHandle, FileStatus, FileSystem } from 'hearsay-common/io'
 export type { Host, HostCrypto } from '../host/host.ts'
 export type { BaseNodeEvent } from '../node/api.ts'
 export type { BaseNode } from '../node/base-node.ts'
@@ -220,4 +155,3 @@ export type {
   Peers,
 } from '../core/ports.ts'
 export { type Codecs, defineProtocol, type Protocol, type TrafficClass } from '../core/protocol.ts'
-export { WireError } from '../core/wire-error.ts'

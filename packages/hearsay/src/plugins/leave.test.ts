@@ -1,7 +1,7 @@
+import { gossipsub, relay, rumor } from 'hearsay-extras'
 import { describe, expect, it } from 'vitest'
 import type { HearsayNode, LeaveResult } from '../index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../testing/index.ts'
-import { gossipsub, relay, rumor } from './index.ts'
 
 type Three = [HearsayNode, HearsayNode, HearsayNode]
 const NOWHERE = '10.9.9.9:7946'

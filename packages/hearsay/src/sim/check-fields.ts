@@ -1,4 +1,4 @@
-import { object } from '../base/check-value.ts'
+import { object } from 'hearsay-common'
 
 /** Validates one field. Throws a RangeError whose message starts with the field's path. */
 export type FieldCheck = (value: unknown, field: string) => void

@@ -1,6 +1,6 @@
+import { randomInt } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { type LayerScript, ScriptedLayer } from '../../../../test/support/scripted-layer.ts'
-import { randomInt } from '../base/rng.ts'
 import type { Env, PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import { SWIM_TAGS } from '../membership/swim/messages.ts'

@@ -6,7 +6,7 @@ export {
   parseReplayFile,
   stringifyReplayFile,
 } from './replay-file.ts'
-export type { Rng } from '../base/rng.ts'
+export type { Rng } from 'hearsay-common'
 export type { Counters } from './engine/counters.ts'
 export type { SimOptions, Wire } from './engine/options.ts'
 export type { LayerFactory, NodeState, SimNode } from './engine/sim-node.ts'

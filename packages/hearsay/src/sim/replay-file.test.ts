@@ -1,5 +1,6 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../base/rng.ts'
+import { RANDOM_FAULTS, randomSchedule } from './faults/random-schedule.ts'
 import {
   type ReplayFile,
   REPLAY_FILE_SCHEMA,
@@ -7,7 +8,6 @@ import {
   parseReplayFile,
   stringifyReplayFile,
 } from './replay-file.ts'
-import { RANDOM_FAULTS, randomSchedule } from './faults/random-schedule.ts'
 
 const REPLAY: ReplayFile = createReplayFile({
   commit: '0123456789abcdef0123456789abcdef01234567',

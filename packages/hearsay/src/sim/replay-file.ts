@@ -1,4 +1,4 @@
-import { object, formatValue, integer } from '../base/check-value.ts'
+import { formatValue, integer, object } from 'hearsay-common'
 import { checkSchedule } from './faults/check-schedule.ts'
 import type { FaultSchedule } from './faults/fault.ts'
 

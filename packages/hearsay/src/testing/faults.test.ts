@@ -1,6 +1,6 @@
+import { decodeUtf8 } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { rawMessages } from '../../../../test/support/raw-messages.ts'
-import { decodeUtf8 } from '../base/utf8.ts'
 import type { Host, NodeHost } from '../host/host.ts'
 import type { Socket, SocketListener } from '../host/network.ts'
 import type { Plugin } from '../node/plugin.ts'

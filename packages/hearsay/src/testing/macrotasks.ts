@@ -1,4 +1,4 @@
-import { Fifo } from '../base/fifo.ts'
+import { Fifo } from 'hearsay-common'
 
 /** The part of Node's `process` that is used here. Browsers, and Node.js before 20.16, do not have it. */
 interface Globals {

@@ -1,7 +1,7 @@
+import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
+import type { FileSystem } from 'hearsay-common/io'
 import { describe, expect, it } from 'vitest'
 import { written } from '../../../../test/support/storage-contract.ts'
-import { decodeUtf8, encodeUtf8 } from '../base/utf8.ts'
-import type { FileSystem } from '../host/file-system.ts'
 import { MemoryDisk } from './memory-disk.ts'
 
 function textOf(disk: MemoryDisk, path: string): string | undefined {

@@ -1,9 +1,7 @@
-import { HearsayError } from '../base/errors.ts'
-import { encodeUtf8 } from '../base/utf8.ts'
+import { encodeUtf8, HearsayError } from 'hearsay-common'
+import { fileError, type FileHandle, type FileStatus, type FileSystem } from 'hearsay-common/io'
 import type { StorageWrite } from '../core/record-storage.ts'
 import { MemoryStorage } from '../features/store/index.ts'
-import { fileError } from '../host/file-error.ts'
-import type { FileHandle, FileStatus, FileSystem } from '../host/file-system.ts'
 import type { ClosableStorage, Host } from '../host/host.ts'
 import type { Undo } from '../sim/index.ts'
 

@@ -1,4 +1,4 @@
-import { atLeast } from '../base/check-value.ts'
+import { atLeast } from 'hearsay-common'
 import { type Latency, latencySampler } from '../sim/network/latency.ts'
 import { NETWORK_DEFAULTS } from '../sim/network/network.ts'
 

@@ -1,5 +1,5 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../base/rng.ts'
 import { HANDSHAKE_MESSAGE_BYTES, type RecordCipher } from '../host/host.ts'
 import { VirtualCrypto } from './virtual-crypto.ts'
 

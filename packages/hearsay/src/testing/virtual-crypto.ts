@@ -1,4 +1,4 @@
-import { sameBytes } from '../base/bytes.ts'
+import { sameBytes } from 'hearsay-common'
 import {
   HANDSHAKE_MESSAGE_BYTES,
   type Handshake,

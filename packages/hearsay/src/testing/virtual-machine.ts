@@ -1,6 +1,4 @@
-import { parseAddress } from '../base/address.ts'
-import { HearsayError } from '../base/errors.ts'
-import { randomInt } from '../base/rng.ts'
+import { HearsayError, parseAddress, randomInt } from 'hearsay-common'
 import { VIRTUAL_PORT, virtualAddress } from '../codec/index.ts'
 import { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'

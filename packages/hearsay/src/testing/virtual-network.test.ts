@@ -1,7 +1,7 @@
 import { once } from 'node:events'
+import { HearsayError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { statuses } from '../../../../test/support/statuses.ts'
-import { HearsayError } from '../base/errors.ts'
 import type { Plugin } from '../node/plugin.ts'
 import type { HearsayNode } from '../plugins/plan-node.ts'
 import { type VirtualNetwork, virtualNetwork } from './virtual-network.ts'

@@ -1,13 +1,10 @@
-import { assertNotAborted, HearsayError } from '../base/errors.ts'
-import { hashText } from '../base/text-hash.ts'
+import { assertNotAborted, atLeast, finite, hashText, HearsayError, integer, type OptionTypes } from 'hearsay-common'
 import type { Env } from '../core/env.ts'
 import type { BaseNode } from '../node/base-node.ts'
 import { type KeyPair, newCertificate, newKeyPair, type StrictOptions } from '../node/identity.ts'
-import type { OptionTypes } from '../node/option-types.ts'
 import type { AnyPlugin, Plugin, PluginContext } from '../node/plugin.ts'
 import { type NodePlan, startNode } from '../node/start-node.ts'
 import { type HearsayNode, planNode, type PortableNodeOptions } from '../plugins/plan-node.ts'
-import { atLeast, finite, integer } from '../base/check-value.ts'
 import {
   applySchedule,
   between,
@@ -648,7 +645,7 @@ export class VirtualNetwork {
   }
 
   /**
-   * Schedules faults from `hearsay/sim`, such as those from `randomSchedule()` or `poissonChurn()`. They identify
+   * Schedules faults from `hearsay/unstable`, such as those from `randomSchedule()` or `poissonChurn()`. They identify
    * machines by {@link indexOf}, and their times are values of {@link now}. A crashed node restarts as with
    * {@link restart}; use {@link onNode} to get the new node. A trigger's `events` are the node's event types.
    *

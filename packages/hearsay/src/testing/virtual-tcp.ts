@@ -1,4 +1,4 @@
-import { Fifo } from '../base/fifo.ts'
+import { Fifo } from 'hearsay-common'
 import type { Socket, SocketError, SocketListener } from '../host/network.ts'
 import { SendOrdinals } from '../sim/engine/send-ordinals.ts'
 import type { SimNode, Simulation } from '../sim/index.ts'

@@ -1,3 +1,4 @@
+import type { SocketBudget } from 'hearsay-common/io'
 import type { PeerId } from '../core/env.ts'
 import type { ClusterGuard } from './cluster-guard.ts'
 import type { DropLog } from './drop-log.ts'
@@ -5,7 +6,6 @@ import type { ReceiveBudget, SendBudget } from './memory-budgets.ts'
 import type { PacketSigner } from './packet-signer.ts'
 import type { TransportOptions } from './ports.ts'
 import type { DeliveryLoop } from './scheduler.ts'
-import type { SocketBudget } from './socket-budget.ts'
 import type { StormControl } from './storm-control.ts'
 
 /** The counters of `TransportStats` that the parts of the transport update. */

@@ -1,4 +1,4 @@
-import { Fifo } from '../base/fifo.ts'
+import { Fifo } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type { TransportContext } from './context.ts'
 import { CLASSES } from './frames.ts'

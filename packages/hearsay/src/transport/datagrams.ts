@@ -1,10 +1,8 @@
-import { BoundedMap } from '../base/bounded-map.ts'
-import { VarintReader } from '../base/varint.ts'
+import { BoundedMap, VarintReader, WireError } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type { Sink } from '../core/fields.ts'
 import type { Envelope, Protocol } from '../core/protocol.ts'
 import type { Signer } from '../core/signatures.ts'
-import { WireError } from '../core/wire-error.ts'
 import type { TransportContext } from './context.ts'
 import { maxMessageBytes, type Outgoing, writeUint } from './frames.ts'
 

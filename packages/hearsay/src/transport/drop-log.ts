@@ -1,4 +1,4 @@
-import type { NodeWarning } from '../base/errors.ts'
+import type { NodeWarning } from 'hearsay-common'
 import type { Finding } from './ports.ts'
 
 /** Drops with one code are persistent once they have continued for this long, without a pause of `MAX_PAUSE_MS`. */

@@ -1,6 +1,6 @@
 import { createHmac, randomBytes } from 'node:crypto'
+import { encodeUtf8 } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { encodeUtf8 } from '../base/utf8.ts'
 import { NodeCrypto } from '../platform/node-crypto.ts'
 import { Keyring, parseKey } from './keyring.ts'
 

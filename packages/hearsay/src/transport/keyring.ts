@@ -1,11 +1,8 @@
 import { hmac } from '@noble/hashes/hmac.js'
 import { sha256 as sha256Hash } from '@noble/hashes/sha2.js'
-import { isUint8Array, sameBytes } from '../base/bytes.ts'
-import { HearsayError } from '../base/errors.ts'
-import { toHex } from '../base/hex.ts'
-import { sha256 } from '../base/sha256.ts'
-import { encodeUtf8 } from '../base/utf8.ts'
+import { encodeUtf8, HearsayError, isUint8Array, sameBytes, toHex } from 'hearsay-common'
 import { unpadPkcs7, type WireCipher } from '../codec/index.ts'
+import { sha256 } from '../core/sha256.ts'
 import type { Host } from '../host/host.ts'
 
 /** memberlist's current encryption version, which has no padding. */

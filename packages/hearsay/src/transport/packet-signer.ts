@@ -1,13 +1,8 @@
-import { sameBytes } from '../base/bytes.ts'
-import { RateLimiter } from '../base/rate-limiter.ts'
-import { Slab } from '../base/slab.ts'
-import { encodeUtf8 } from '../base/utf8.ts'
-import { VarintReader } from '../base/varint.ts'
+import { encodeUtf8, RateLimiter, sameBytes, Slab, VarintReader, WireError } from 'hearsay-common'
 import type { WireCipher } from '../codec/index.ts'
 import { WIRE_IDS } from '../codec/memberlist/message-ids.ts'
 import type { Channel, PeerId } from '../core/env.ts'
 import type { Signer, Verification } from '../core/signatures.ts'
-import { WireError } from '../core/wire-error.ts'
 import type { Network } from '../host/network.ts'
 
 /** The part of a node's `Trust` that the transport uses. */

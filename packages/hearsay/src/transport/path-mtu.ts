@@ -1,4 +1,4 @@
-import { BoundedMap } from '../base/bounded-map.ts'
+import { BoundedMap } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type { TransportContext } from './context.ts'
 import type { Finding } from './ports.ts'

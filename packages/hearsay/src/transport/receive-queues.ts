@@ -1,10 +1,7 @@
-import { Fifo } from '../base/fifo.ts'
-import { VarintReader } from '../base/varint.ts'
-import type { MsgpackWriter } from '../codec/index.ts'
+import { Fifo, type Steps, VarintReader, WireError } from 'hearsay-common'
+import type { MsgpackWriter } from 'hearsay-common/msgpack'
 import type { PeerId } from '../core/env.ts'
 import type { Protocol } from '../core/protocol.ts'
-import type { Steps } from '../core/steps.ts'
-import { WireError } from '../core/wire-error.ts'
 import {
   classOf,
   FRAME,

@@ -1,4 +1,4 @@
-import { Fifo } from '../base/fifo.ts'
+import { Fifo } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type { Host } from '../host/host.ts'
 import type { Socket, SocketError, SocketListener } from '../host/network.ts'

@@ -1,5 +1,4 @@
-import { BoundedMap } from '../base/bounded-map.ts'
-import { sampleItems } from '../base/rng.ts'
+import { BoundedMap, sampleItems } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type { Socket, SocketListener } from '../host/network.ts'
 import { reportEviction, type TransportContext } from './context.ts'

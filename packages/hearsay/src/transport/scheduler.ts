@@ -1,5 +1,4 @@
-import { Fifo } from '../base/fifo.ts'
-import type { TokenBucket } from '../base/token-bucket.ts'
+import { Fifo, type TokenBucket } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import { CLASSES } from './frames.ts'
 import type { TransportOptions } from './ports.ts'

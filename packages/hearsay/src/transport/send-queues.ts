@@ -1,5 +1,5 @@
-import { Fifo } from '../base/fifo.ts'
-import type { MsgpackWriter } from '../codec/index.ts'
+import { Fifo } from 'hearsay-common'
+import type { MsgpackWriter } from 'hearsay-common/msgpack'
 import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import type { Envelope } from '../core/protocol.ts'

@@ -1,5 +1,4 @@
-import { resolveNumericOptions } from '../base/numeric-options.ts'
-import type { Overrides } from '../base/overrides.ts'
+import { type Overrides, resolveNumericOptions } from 'hearsay-common'
 
 /** Fixed limits on what a node receives, per second. Each allows a burst of one second. */
 export interface StormOptions {

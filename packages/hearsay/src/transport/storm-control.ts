@@ -1,4 +1,4 @@
-import { TokenBucket } from '../base/token-bucket.ts'
+import { TokenBucket } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type { DropLog } from './drop-log.ts'
 import { typeName } from './message-counts.ts'

@@ -1,5 +1,6 @@
+import { decodeUtf8, encodeUtf8, UNAUTHENTICATED_LIMITS } from 'hearsay-common'
+import { SocketBudget } from 'hearsay-common/io'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { decodeUtf8, encodeUtf8 } from '../base/utf8.ts'
 import { StreamCodec } from '../codec/index.ts'
 import { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
@@ -8,7 +9,6 @@ import type { Socket, SocketListener } from '../host/network.ts'
 import { SWIM_TAGS, type UserData } from '../membership/swim/messages.ts'
 import type { TransportContext } from './context.ts'
 import { DropLog } from './drop-log.ts'
-import { SocketBudget, UNAUTHENTICATED_LIMITS } from './socket-budget.ts'
 import { StreamExchanges } from './stream-exchanges.ts'
 
 const PING = { tag: SWIM_TAGS.streamPing, sequence: 7, node: 'b' } as Message

@@ -1,6 +1,13 @@
-import { DurationHistogram, type ExchangeStats } from '../base/duration-histogram.ts'
+import {
+  DurationHistogram,
+  type ExchangeStats,
+  type SocketLimits,
+  UNAUTHENTICATED_LIMITS,
+  WireError,
+} from 'hearsay-common'
+import { type Slot, SocketBudget } from 'hearsay-common/io'
 import { LABEL_HEADER } from '../codec/frame/label.ts'
-import { type StreamCodec, type StreamReader, WireError } from '../codec/index.ts'
+import type { StreamCodec, StreamReader } from '../codec/index.ts'
 import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import type { Host } from '../host/host.ts'
@@ -9,7 +16,6 @@ import { type Refusal, type StreamAck, type StreamPing, SWIM_TAGS } from '../mem
 import { CONNECTION_MARKER } from './connection.ts'
 import { reportEviction, type TransportContext } from './context.ts'
 import { CLASSES } from './frames.ts'
-import { type Slot, SocketBudget, type SocketLimits, UNAUTHENTICATED_LIMITS } from './socket-budget.ts'
 
 /** A recorded request is valid too, so the streams that are being answered have limits of their own. */
 const ANSWERING_LIMITS: SocketLimits = { ...UNAUTHENTICATED_LIMITS, name: 'unread responses', maxSockets: 1024 }

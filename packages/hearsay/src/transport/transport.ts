@@ -1,15 +1,16 @@
-import type { ExchangeStats } from '../base/duration-histogram.ts'
-import { Slab } from '../base/slab.ts'
-import { type VarintReader, varintLength, writeVarint } from '../base/varint.ts'
 import {
-  Addresses,
-  ByteCounter,
-  MsgpackWriter,
-  PacketCodec,
-  StreamCodec,
-  type WireCipher,
+  type ExchangeStats,
+  Slab,
+  type Steps,
+  UNAUTHENTICATED_LIMITS,
+  varintLength,
+  type VarintReader,
   WireError,
-} from '../codec/index.ts'
+  writeVarint,
+} from 'hearsay-common'
+import { SocketBudget } from 'hearsay-common/io'
+import { ByteCounter, MsgpackWriter } from 'hearsay-common/msgpack'
+import { Addresses, PacketCodec, StreamCodec, type WireCipher } from '../codec/index.ts'
 import { WIRE_IDS } from '../codec/memberlist/message-ids.ts'
 import { SERF_IDS } from '../codec/serf/bodies.ts'
 import type { Channel, PeerId } from '../core/env.ts'
@@ -25,7 +26,6 @@ import {
   writeMessage,
 } from '../core/protocol.ts'
 import type { Signer } from '../core/signatures.ts'
-import type { Steps } from '../core/steps.ts'
 import type { Network } from '../host/network.ts'
 import { SERF_TAGS } from '../membership/serf/messages.ts'
 import { PART_OVERHEAD } from '../membership/swim/gossiper.ts'
@@ -46,7 +46,6 @@ import type { DrainOptions, Finding, TransportOptions } from './ports.ts'
 import type { RelayedMember } from './router.ts'
 import { DeliveryLoop } from './scheduler.ts'
 import { MAX_PACKET_BYTES } from './send-queues.ts'
-import { SocketBudget, UNAUTHENTICATED_LIMITS } from './socket-budget.ts'
 import type { Storm } from './storm-api.ts'
 import { StormControl } from './storm-control.ts'
 import { StreamExchanges } from './stream-exchanges.ts'

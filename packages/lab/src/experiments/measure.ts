@@ -1,4 +1,4 @@
-import { wilsonInterval, Z95 } from 'hearsay/internal/base'
+import { wilsonInterval, Z95 } from 'hearsay-common'
 import type { Measurement } from './experiment.ts'
 
 /** Returns the mean of independent samples, with a 95 % confidence interval from the normal approximation. */

@@ -1,7 +1,7 @@
-import { deriveSeed, errorMessage } from 'hearsay/internal/base'
+import { deriveSeed, errorMessage } from 'hearsay-common'
 import { combine } from './combine.ts'
-import type { Experiment, Measurements, RunContext } from './experiment.ts'
 import { type EvaluatedClaim, evaluateClaims } from './evaluate-claims.ts'
+import type { Experiment, Measurements, RunContext } from './experiment.ts'
 import { yieldToEventLoop } from './measure.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import type { RunContext } from './experiment.ts'
 import { yieldToEventLoop } from './measure.ts'
 

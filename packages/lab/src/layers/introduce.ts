@@ -1,4 +1,4 @@
-import { type Alive, type PeerId, type Swim, SWIM_TAGS, type Versions } from 'hearsay/protocols'
+import { type Alive, type PeerId, type Swim, SWIM_TAGS, type Versions } from 'hearsay/unstable'
 import { nodeName } from './membership.ts'
 
 /**

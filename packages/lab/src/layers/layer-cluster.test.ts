@@ -1,4 +1,4 @@
-import { HYPARVIEW_PROTOCOL, HyParView, type PeerId } from 'hearsay/protocols'
+import { HyParView, HYPARVIEW_PROTOCOL, type PeerId } from 'hearsay/unstable'
 import { describe, expect, it } from 'vitest'
 import { LayerCluster, type LayerClusterOptions } from './layer-cluster.ts'
 

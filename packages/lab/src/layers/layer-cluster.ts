@@ -1,5 +1,16 @@
-import { type Env, isEnvelope, type Layer, type Message, type Protocol, simWire, Stack } from 'hearsay/protocols'
-import { type LayerFactory, type SimOptions, Simulation, type Wire } from 'hearsay/sim'
+import {
+  type Env,
+  isEnvelope,
+  type Layer,
+  type LayerFactory,
+  type Message,
+  type Protocol,
+  type SimOptions,
+  Simulation,
+  simWire,
+  Stack,
+  type Wire,
+} from 'hearsay/unstable'
 
 /** Options for {@link createSimulation}. */
 export interface LayerSimOptions extends Omit<SimOptions, 'sizeOf' | 'wire'> {

@@ -12,7 +12,7 @@ import {
   SWIM_TAGS,
   swimOptions,
   type Versions,
-} from 'hearsay/protocols'
+} from 'hearsay/unstable'
 import { SeedJoiner, type SeedJoinOptions } from '../protocols/seed-joiner.ts'
 
 /** A node's membership layers. */

@@ -1,8 +1,15 @@
 import type { SwimOptions } from 'hearsay'
-import { BARE_VERSIONS, MemberBase, SharedMemberTable, Swim, SWIM_TAGS, swimOptions } from 'hearsay/protocols'
-import type { Simulation } from 'hearsay/sim'
-import type { MountLayers } from './layer-cluster.ts'
+import {
+  BARE_VERSIONS,
+  MemberBase,
+  SharedMemberTable,
+  type Simulation,
+  Swim,
+  SWIM_TAGS,
+  swimOptions,
+} from 'hearsay/unstable'
 import { initialAlive } from './introduce.ts'
+import type { MountLayers } from './layer-cluster.ts'
 
 /**
  * Returns a function that mounts the nodes of a pre-formed cluster: they run only SWIM, and know all members from the start.

@@ -1,4 +1,4 @@
-import type { PeerId, PeerSampler } from 'hearsay/protocols'
+import type { PeerId, PeerSampler } from 'hearsay/unstable'
 
 /** The neighbors of each node. */
 export type Graph = readonly (readonly PeerId[])[]

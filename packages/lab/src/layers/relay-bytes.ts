@@ -1,13 +1,12 @@
 import {
-  type AnnounceMessage,
   ANNOUNCE_TAGS,
-  type BatchMessage,
+  type AnnounceMessage,
   BATCH_PROTOCOL,
   BATCH_TAGS,
-  type Message,
-  type Protocol,
+  type BatchMessage,
   type Stem,
-} from 'hearsay/protocols'
+} from 'hearsay-extras/unstable'
+import type { Message, Protocol } from 'hearsay/unstable'
 import { compactBlockBytes, indexesBytes } from '../protocols/bip152/compact-block.ts'
 
 /** The size of an entry in Bitcoin's inv and getdata messages: a type and a hash. */

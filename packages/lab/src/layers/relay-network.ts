@@ -1,5 +1,4 @@
-import type { Message, Protocol } from 'hearsay/protocols'
-import type { Latency, NetworkOptions } from 'hearsay/sim'
+import type { Latency, Message, NetworkOptions, Protocol } from 'hearsay/unstable'
 import { LayerCluster, type MountLayers } from './layer-cluster.ts'
 import { relayBytes } from './relay-bytes.ts'
 

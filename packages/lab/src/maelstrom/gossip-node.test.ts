@@ -1,4 +1,4 @@
-import { PLUMTREE_PROTOCOL, PLUMTREE_TAGS } from 'hearsay/protocols'
+import { PLUMTREE_PROTOCOL, PLUMTREE_TAGS } from 'hearsay/unstable'
 import { describe, expect, it } from 'vitest'
 import type { Env, PeerId } from '../../../hearsay/src/core/env.ts'
 import type { Message } from '../../../hearsay/src/core/message.ts'

@@ -1,4 +1,4 @@
-import { shuffle } from 'hearsay/internal/base'
+import { shuffle } from 'hearsay-common'
 import {
   type Env,
   type Layer,
@@ -7,10 +7,10 @@ import {
   type PeerId,
   type PeerSampler,
   Plumtree,
-  type PlumtreeOptions,
   PLUMTREE_PROTOCOL,
+  type PlumtreeOptions,
   type Stack,
-} from 'hearsay/protocols'
+} from 'hearsay/unstable'
 import { createStack } from '../layers/layer-cluster.ts'
 import { REPAIR_TAGS } from '../protocols/repair/messages.ts'
 import type { RepairOptions } from '../protocols/repair/options.ts'
@@ -18,10 +18,10 @@ import { REPAIR_PROTOCOL } from '../protocols/repair/protocol.ts'
 import { BroadcastRepair } from '../protocols/repair/repair.ts'
 import { STAR_PROTOCOL } from '../protocols/star/protocol.ts'
 import { Star } from '../protocols/star/star.ts'
-import { BATCH_TIMER, MessageBatcher } from './message-batcher.ts'
 import type { Json } from './json.ts'
-import { UpdateLayer, type UpdateListener } from './update-layer.ts'
+import { BATCH_TIMER, MessageBatcher } from './message-batcher.ts'
 import { type NodeOptions, nodeOptions } from './options.ts'
+import { UpdateLayer, type UpdateListener } from './update-layer.ts'
 
 /**
  * Messages are retained five times longer than by default, because Maelstrom's partitions can last minutes. Digests are

@@ -1,5 +1,5 @@
+import type { Env, LayerEvent, Message, PeerId } from 'hearsay/unstable'
 import * as v from 'valibot'
-import type { Env, LayerEvent, Message, PeerId } from 'hearsay/protocols'
 import { type Body, type Envelope, readEnvelope, type MalformedLine, writeEnvelope } from './envelope.ts'
 import { MaelstromNode } from './maelstrom-node.ts'
 import { type NodeOptions, nodeOptions } from './options.ts'

@@ -1,4 +1,4 @@
-import { type Env, type Message, packet, type PeerId, WrappedEnv } from 'hearsay/protocols'
+import { type Env, type Message, packet, type PeerId, WrappedEnv } from 'hearsay/unstable'
 import { MAX_PARTS } from './peer-wire.ts'
 
 /** The timer kind of the batcher. No stack has enough layers to use it. */

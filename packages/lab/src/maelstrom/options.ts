@@ -1,4 +1,4 @@
-import { resolveNumericOptions } from 'hearsay/internal/base'
+import { resolveNumericOptions } from 'hearsay-common'
 
 /** Options of a Maelstrom node. */
 export interface NodeOptions {

@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { envelope, type Protocol, PLUMTREE_PROTOCOL } from 'hearsay/protocols'
+import { envelope, PLUMTREE_PROTOCOL, type Protocol } from 'hearsay/unstable'
 import { describe, expect, it } from 'vitest'
 import { type Message, packet } from '../../../hearsay/src/core/message.ts'
 import { PLUMTREE_TAGS } from '../../../hearsay/src/replication/overlay/protocol/plumtree/messages.ts'

@@ -1,16 +1,16 @@
-import * as v from 'valibot'
 import {
   type Envelope,
   envelope,
   isEnvelope,
   type Message,
-  type Packet,
   PACKET,
-  type PlumtreeMessage,
+  type Packet,
   PLUMTREE_PROTOCOL,
   PLUMTREE_TAGS,
+  type PlumtreeMessage,
   type Protocol,
-} from 'hearsay/protocols'
+} from 'hearsay/unstable'
+import * as v from 'valibot'
 import { REPAIR_TAGS, type RepairMessage } from '../protocols/repair/messages.ts'
 import { REPAIR_PROTOCOL } from '../protocols/repair/protocol.ts'
 import { type StarMessage, STAR_TAGS } from '../protocols/star/messages.ts'

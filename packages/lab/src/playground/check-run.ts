@@ -1,4 +1,4 @@
-import { formatValue, integerInRange, list, object, probability } from 'hearsay/internal/base'
+import { formatValue, integerInRange, list, object, probability } from 'hearsay-common'
 import { oneOf, rejectUnknownFields } from '../experiments/scenario/reject-unknown-fields.ts'
 import { type ProtocolInfo, PROTOCOLS, type Setting } from './protocols.ts'
 import {

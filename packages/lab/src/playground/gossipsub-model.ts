@@ -1,13 +1,12 @@
-import { deriveSeed, randomInt, Rng } from 'hearsay/internal/base'
+import { deriveSeed, randomInt, Rng } from 'hearsay-common'
 import {
   GossipSub,
   type GossipSubConfig,
-  type NeighborEvent,
-  type PeerId,
   PUBSUB_PROTOCOL,
   topicScoreOptions,
   unsignedPolicy,
-} from 'hearsay/protocols'
+} from 'hearsay-extras/unstable'
+import type { NeighborEvent, PeerId } from 'hearsay/unstable'
 import { PersistentConnections, TOPIC } from '../experiments/gossipsub/topic-net.ts'
 import { type Graph, randomGraph, staticSampler } from '../layers/random-graph.ts'
 import { OPINIONS } from './frame.ts'

@@ -1,4 +1,4 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import {
   type ConnectionEvent,
   HyParView,
@@ -7,7 +7,7 @@ import {
   type PeerId,
   Plumtree,
   PLUMTREE_PROTOCOL,
-} from 'hearsay/protocols'
+} from 'hearsay/unstable'
 import { copyViews, CYCLE_MS, hyParViewFactory } from '../experiments/overlay/overlay-nodes.ts'
 import { OverlayRun } from '../experiments/overlay/overlay-run.ts'
 import { EagerPush } from '../protocols/eager-push/eager-push.ts'

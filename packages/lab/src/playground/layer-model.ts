@@ -1,5 +1,4 @@
-import { type DeliveredEvent, type Envelope, type Message, type TopicMessageEvent } from 'hearsay/protocols'
-import type { Simulation } from 'hearsay/sim'
+import type { DeliveredEvent, Envelope, Message, Simulation, TopicMessageEvent } from 'hearsay/unstable'
 import { LayerCluster, type LayerSimOptions, type MountLayers } from '../layers/layer-cluster.ts'
 import type { PacketKind } from './frame.ts'
 import type { PacketContent } from './packets.ts'

@@ -1,6 +1,6 @@
 import type { PartitionView, QuarantinedMember, Storm } from 'hearsay'
-import { log10 } from 'hearsay/internal/base'
-import type { MembershipEvent } from 'hearsay/protocols'
+import { log10 } from 'hearsay-common'
+import type { MembershipEvent } from 'hearsay/unstable'
 import { nodeIndex, nodeName } from '../layers/membership.ts'
 import { emptyCurve, TimeSeries, upTo } from './curves.ts'
 import { formatMs } from './event-log.ts'

@@ -1,12 +1,12 @@
 import {
+  type Channel,
+  type Env,
   type Envelope,
   type LayerEvent,
   type Message,
-  type Channel,
-  type Env,
   type PeerId,
   WrappedEnv,
-} from 'hearsay/protocols'
+} from 'hearsay/unstable'
 import type { MountLayers } from '../layers/layer-cluster.ts'
 import { emptyCurve, hopCurve } from './curves.ts'
 import type { Counter, Curve } from './frame.ts'

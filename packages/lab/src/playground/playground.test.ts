@@ -1,4 +1,4 @@
-import { randomInt, Rng } from 'hearsay/internal/base'
+import { randomInt, Rng } from 'hearsay-common'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type Action, type Frame, Playground, type ProtocolId, PROTOCOLS, type RunInput } from './index.ts'
 

@@ -1,5 +1,5 @@
-import { randomFloat, randomInt } from 'hearsay/internal/base'
-import type { NetworkOptions, Simulation } from 'hearsay/sim'
+import { randomFloat, randomInt } from 'hearsay-common'
+import type { NetworkOptions, Simulation } from 'hearsay/unstable'
 import { EventLog } from './event-log.ts'
 import type { Counter, Curve, EdgeKind, PacketKind } from './frame.ts'
 import type { PacketContent } from './packets.ts'

@@ -1,5 +1,4 @@
-import type { PeerId } from 'hearsay/protocols'
-import type { SimNode, Undo } from 'hearsay/sim'
+import type { PeerId, SimNode, Undo } from 'hearsay/unstable'
 import { nodeName } from '../layers/membership.ts'
 import { TimeSeries } from './curves.ts'
 import { DataModel } from './data-model.ts'

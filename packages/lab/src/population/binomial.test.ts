@@ -1,6 +1,6 @@
 import fc from 'fast-check'
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../../hearsay/src/base/rng.ts'
 import { binomial, lnProbability } from './binomial.ts'
 
 const drawsOf = (trials: number, p: number, count: number): number[] => {

@@ -1,4 +1,4 @@
-import { exp, ln, ln1p, randomFloat53 } from 'hearsay/internal/base'
+import { exp, ln, ln1p, randomFloat53 } from 'hearsay-common'
 
 /**
  * Samples the binomial distribution exactly, in nearly constant time.

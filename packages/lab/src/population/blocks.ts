@@ -1,4 +1,4 @@
-import { deriveSeed, Rng } from 'hearsay/internal/base'
+import { deriveSeed, Rng } from 'hearsay-common'
 import { binomial } from './binomial.ts'
 import { BlockKernels, merge } from './block-kernels.ts'
 import { safePoissonMean, PoissonLoad } from './occupancy.ts'

@@ -1,4 +1,4 @@
-import { ceilLog2, exp, ln } from 'hearsay/internal/base'
+import { ceilLog2, exp, ln } from 'hearsay-common'
 
 /**
  * Returns the fraction of a large population that rumor mongering never reaches, if a node stops with probability 1/k

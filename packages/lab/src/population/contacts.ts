@@ -1,9 +1,9 @@
-import { deriveSeed, randomFloat, randomInt, Rng } from 'hearsay/internal/base'
-import { Population, type StopPolicy } from './population.ts'
-import { createStopPolicy } from './stop-policy.ts'
-import { PeerBatchSampler } from './peer-batch-sampler.ts'
+import { deriveSeed, randomFloat, randomInt, Rng } from 'hearsay-common'
 import { type SpreadOptions, resolveSpreadOptions, type ResolvedSpreadOptions } from './options.ts'
+import { PeerBatchSampler } from './peer-batch-sampler.ts'
+import { Population, type StopPolicy } from './population.ts'
 import { SpreadRecorder, type SpreadResult } from './result.ts'
+import { createStopPolicy } from './stop-policy.ts'
 
 /**
  * The `contacts` engine: simulates every call. It supports all stop rules, and is the reference for the other engines.

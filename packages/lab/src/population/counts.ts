@@ -1,4 +1,4 @@
-import { deriveSeed, Rng } from 'hearsay/internal/base'
+import { deriveSeed, Rng } from 'hearsay-common'
 import { binomial } from './binomial.ts'
 import { distinctHits } from './occupancy.ts'
 import { type SpreadOptions, type StopRule, resolveSpreadOptions, type ResolvedSpreadOptions } from './options.ts'

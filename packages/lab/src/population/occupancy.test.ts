@@ -1,5 +1,5 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../../hearsay/src/base/rng.ts'
 import { distinctHits, PoissonLoad } from './occupancy.ts'
 
 const hitsOf = (balls: number, bins: number, count: number): number[] => {

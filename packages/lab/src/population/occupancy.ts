@@ -1,4 +1,4 @@
-import { exp, randomFloat53 } from 'hearsay/internal/base'
+import { exp, randomFloat53 } from 'hearsay-common'
 import { binomial } from './binomial.ts'
 
 /**

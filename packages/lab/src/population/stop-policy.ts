@@ -1,7 +1,7 @@
-import { randomFloat } from 'hearsay/internal/base'
-import type { StopPolicy } from './population.ts'
+import { randomFloat } from 'hearsay-common'
 import { MedianCounter } from './median-counter.ts'
 import type { StopRule } from './options.ts'
+import type { StopPolicy } from './population.ts'
 
 /** Creates the policy that implements a stop rule. */
 export function createStopPolicy(stop: StopRule, nodes: number, random: () => number): StopPolicy {

@@ -1,4 +1,4 @@
-import type { Env, Layer, Membership, PeerId, Serf } from 'hearsay/protocols'
+import type { Env, Layer, Membership, PeerId, Serf } from 'hearsay/unstable'
 
 /** The range of the delay between attempts, in milliseconds. Each delay is sampled uniformly. */
 export type DelayRange = readonly [min: number, max: number]

@@ -1,13 +1,4 @@
-import {
-  BYTES,
-  defineProtocol,
-  type Env,
-  type Layer,
-  list,
-  type PeerId,
-  type Protocol,
-  record,
-} from 'hearsay/protocols'
+import { BYTES, defineProtocol, type Env, type Layer, list, type PeerId, type Protocol, record } from 'hearsay/unstable'
 
 /** The payloads of one flush. */
 export interface FloodMessage {

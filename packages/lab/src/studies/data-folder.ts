@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CsvError, parse } from 'csv-parse/sync'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 
 /** A data file is missing, truncated or malformed. The message starts with the file and, if there is one, the line. */
 export class DataError extends Error {

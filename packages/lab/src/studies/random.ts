@@ -1,4 +1,4 @@
-import { randomFloat53, randomInt, Rng, sampleItems, shuffle } from 'hearsay/internal/base'
+import { randomFloat53, randomInt, Rng, sampleItems, shuffle } from 'hearsay-common'
 
 /** A seeded generator for workloads. */
 export class Random {

@@ -1,6 +1,6 @@
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import { type EvaluatedClaim, evaluateClaims } from '../experiments/evaluate-claims.ts'
 import type { Claim, Measurements } from '../experiments/experiment.ts'
 import type { Figure } from '../experiments/figure.ts'

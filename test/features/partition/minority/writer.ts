@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode } from '../../../../packages/hearsay/src/platform/create-node.ts'
-import { HearsayError } from '../../../../packages/hearsay/src/base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { HealingReport } from '../../../../packages/hearsay/src/features/partition/partition-api.ts'
 import type { ReplicatedStore } from '../../../../packages/hearsay/src/features/store/replicated-store.ts'
+import { createNode } from '../../../../packages/hearsay/src/platform/create-node.ts'
 
 /** The configuration of a writer process. */
 export interface WriterPlan {

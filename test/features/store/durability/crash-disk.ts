@@ -1,4 +1,4 @@
-import { randomInt, type Rng } from '../../../../packages/hearsay/src/base/rng.ts'
+import { randomInt, type Rng } from 'hearsay-common'
 import type { DiskEvent, DiskWrite } from './trace.ts'
 
 /** The disk's atomic write unit in bytes. */

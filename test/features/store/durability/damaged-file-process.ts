@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { HearsayError } from '../../../../packages/hearsay/src/base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import { LmdbStorage } from '../../../../packages/hearsay/src/platform/storage/lmdb-storage.ts'
 import { respondToParent } from '../../../support/run-in-child.ts'
 

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Rng } from '../../../../packages/hearsay/src/base/rng.ts'
-import { CrashDisk } from './crash-disk.ts'
+import { Rng } from 'hearsay-common'
 import { checkStorage } from './check-storage.ts'
-import { StorageChecker } from './workload.ts'
+import { CrashDisk } from './crash-disk.ts'
 import { eventsIn } from './trace.ts'
+import { StorageChecker } from './workload.ts'
 
 /** The strace log of a workload, and a folder in which to rebuild disk images. */
 export interface ImagesPlan {

@@ -1,11 +1,11 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { randomInt, Rng, randomFloat } from '../../../../packages/hearsay/src/base/rng.ts'
+import { randomFloat, randomInt, Rng } from 'hearsay-common'
 import { TestProcess } from '../../../support/child-process.ts'
 import { checkStorage } from './check-storage.ts'
-import { StorageChecker } from './workload.ts'
 import type { WorkloadPlan } from './workload-process.ts'
+import { StorageChecker } from './workload.ts'
 
 /** The parameters of a kill test. */
 export interface KillPlan {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { randomInt, Rng } from '../../../../packages/hearsay/src/base/rng.ts'
+import { randomInt, Rng } from 'hearsay-common'
 import type { RecordStorage, StorageWrite } from '../../../../packages/hearsay/src/core/record-storage.ts'
 import { MemoryStorage } from '../../../../packages/hearsay/src/features/store/protocol/replica/storage.ts'
 

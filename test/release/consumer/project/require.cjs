@@ -2,9 +2,9 @@ const { exercise } = require('./app.cjs')
 
 const modules = [
   require('hearsay/http'),
-  require('hearsay/protocols'),
-  require('hearsay/reconcile'),
-  require('hearsay/sim'),
+  require('hearsay/unstable'),
+  require('hearsay-extras/reconcile'),
+  require('hearsay-extras'),
 ]
 modules.push(require('hearsay/bentocache'), require('hearsay/graphql-subscriptions'), require('hearsay/grpc'))
 

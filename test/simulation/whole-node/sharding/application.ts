@@ -1,4 +1,4 @@
-import { randomInt } from '../../../../packages/hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay-common'
 import type { HearsayNode } from '../../../../packages/hearsay/src/index.ts'
 import type { VirtualNetwork } from '../../../../packages/hearsay/src/testing/index.ts'
 import type { Observation, Snapshot } from '../../../features/ring/history.ts'

@@ -1,5 +1,5 @@
+import { randomInt } from 'hearsay-common'
 import { YjsDocument } from '../../../../packages/hearsay/src/adapters/yjs/index.ts'
-import { randomInt } from '../../../../packages/hearsay/src/base/rng.ts'
 import {
   type Crdt,
   type CrdtState,

@@ -1,4 +1,4 @@
-import { randomInt, sampleItems } from '../../../../packages/hearsay/src/base/rng.ts'
+import { randomInt, sampleItems } from 'hearsay-common'
 import type { Application } from '../application.ts'
 import { type Cluster, ENDINGS, type Injector, type StartOptions } from '../cluster.ts'
 import { DAY, HORIZON_MS, HOUR, MINUTE, pick, SECOND, type StateFaultKind } from '../plan.ts'

@@ -1,4 +1,4 @@
-import { randomInt } from '../../../../packages/hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay-common'
 import type { HearsayNode, ReplicatedStore, StoredEntry } from '../../../../packages/hearsay/src/index.ts'
 import { DAY, HOUR, pick, SECOND } from '../plan.ts'
 import { type Contents, isDurable, type Update } from './ledger.ts'

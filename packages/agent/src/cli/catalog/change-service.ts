@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises'
-import { nearest } from 'hearsay/internal/base'
 import { Command, Option } from 'commander'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage, nearest } from 'hearsay-common'
 import type { ConsulRequestOptions } from '../agent-client.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { formatHostPort } from 'hearsay/internal/base'
+import { formatHostPort } from 'hearsay-common'
 import { createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { Command } from 'commander'
+import { errorMessage } from 'hearsay-common'
 import type { IdentityContents } from 'hearsay/internal'
-import { errorMessage } from 'hearsay/internal/base'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
 import { Output, outputMode } from '../output/output.ts'

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:os'
 import { Command } from 'commander'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
@@ -57,7 +57,7 @@ async function runUntil(
   env: object,
   onSpawn: (child: ChildProcess) => void,
 ): Promise<number> {
-  const { ProcessGroup } = await import('hearsay/internal')
+  const { ProcessGroup } = await import('hearsay-common/node')
   lost.throwIfAborted()
   process.on('SIGTSTP', () => {}) // Ctrl-Z would stop the renewals, but not the command
   // If this process is killed, the pipe closes, and the watchdog kills the command before its session expires. The

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import type { QuerySummary } from 'hearsay'
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal } from 'hearsay-common'
 import type { QueryResponseLine } from '../../index.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'

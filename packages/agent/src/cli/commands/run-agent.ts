@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError } from 'hearsay'
+import { OptionError } from 'hearsay-common'
 import { DEFAULT_LEAVE_TIMEOUT_MS } from 'hearsay/internal'
-import { OptionError } from 'hearsay/internal/base'
 import { readDns } from '../../config/read-dns.ts'
 import {
   type AdjustableLogger,

@@ -1,11 +1,10 @@
 import { Command } from 'commander'
-import { plural } from 'hearsay/internal/base'
-import { formatDurationUnits } from 'hearsay/internal/base'
+import { formatDurationUnits, plural } from 'hearsay-common'
 import type { StatusResponse, StoreLine } from '../../index.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
-import { timeOfDay } from '../output/describe.ts'
 import { describeLink, describeQuorum } from '../output/describe-partition.ts'
+import { timeOfDay } from '../output/describe.ts'
 
 /** `hearsay status`. */
 export function statusCommand(): Command {

@@ -1,15 +1,15 @@
 import { Command, Option } from 'commander'
-import pc from 'picocolors'
 import type { OrderName, OverflowPolicy } from 'hearsay'
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal } from 'hearsay-common'
+import pc from 'picocolors'
 import type { TopicLine } from '../../index.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { follow } from '../follow.ts'
 import { examples } from '../help.ts'
 import { countUpTo, durationHelp, timerSeconds } from '../numbers.ts'
 import { timeOfDay } from '../output/describe.ts'
-import type { Output } from '../output/output.ts'
 import { describeGap } from '../output/describe.ts'
+import type { Output } from '../output/output.ts'
 
 interface SubscribeOptions extends ClientOptions {
   readonly order: OrderName

@@ -1,4 +1,4 @@
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal } from 'hearsay-common'
 import type { KeysResponse } from '../../index.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import type { Output } from '../output/output.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import type { AgentClient, ConsulRequestOptions } from '../agent-client.ts'
 import type { ConsulReply } from '../consul-reply.ts'
 import { CliError, EXIT } from '../exit-codes.ts'

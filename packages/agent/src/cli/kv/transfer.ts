@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
 import { Command } from 'commander'
-import { errorMessage, plural } from 'hearsay/internal/base'
+import { errorMessage, plural } from 'hearsay-common'
 import { keyProblem } from '../../kv/entry.ts'
 import type { AgentClient } from '../agent-client.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'

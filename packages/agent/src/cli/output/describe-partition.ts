@@ -1,5 +1,5 @@
 import type { PartitionEvent, BrokenLink, PartitionView } from 'hearsay'
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal } from 'hearsay-common'
 
 /** Formats a partition event as one line. */
 export function describePartition(event: PartitionEvent): string {

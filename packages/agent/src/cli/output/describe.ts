@@ -1,7 +1,7 @@
-import pc from 'picocolors'
 import type { Member, MemberStatus, StormSource } from 'hearsay'
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal } from 'hearsay-common'
 import type { HealthStatus } from 'hearsay/plugins'
+import pc from 'picocolors'
 import type { AggregateInfo, EventLine, TopicGapLine } from '../../index.ts'
 import { describePartition } from './describe-partition.ts'
 

@@ -1,4 +1,4 @@
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal } from 'hearsay-common'
 import { table } from './table.ts'
 
 /** The output format: a table for terminals, tab-separated values for pipes, or JSON. */

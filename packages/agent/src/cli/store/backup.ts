@@ -34,7 +34,8 @@ async function download(
   { force, ...options }: BackupCommandOptions,
   signal: AbortSignal,
 ): Promise<BackupResult & { store: string }> {
-  const { BackupDecoder, hasValue, NODE_FILES, writeBackupFile } = await import('hearsay/internal')
+  const { BackupDecoder, hasValue, writeBackupFile } = await import('hearsay/internal')
+  const { NODE_FILES } = await import('hearsay-common/node')
   const { ProgressBar } = await import('../output/progress.ts')
   using bar = new ProgressBar()
   const chunks = createContext(options).client.backUpStore(

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { escapeForTerminal, plural } from 'hearsay/internal/base'
+import { escapeForTerminal, plural } from 'hearsay-common'
 import { createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
 import { addStoreOptions, storeParameter, type StoreCommandOptions } from './store-options.ts'

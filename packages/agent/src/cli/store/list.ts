@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { escapeForTerminal } from 'hearsay/internal/base'
+import { escapeForTerminal } from 'hearsay-common'
 import type { EntryLine } from '../../index.ts'
 import { createContext } from '../command-context.ts'
 import { examples } from '../help.ts'

@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander'
-import { plural } from 'hearsay/internal/base'
+import { plural } from 'hearsay-common'
 import { createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'

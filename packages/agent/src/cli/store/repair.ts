@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Command } from 'commander'
-import { plural } from 'hearsay/internal/base'
+import { plural } from 'hearsay-common'
 import type { AgentClient } from '../agent-client.ts'
 import { createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import type { RestoreChange, RestoreResult } from 'hearsay'
-import { escapeForTerminal, plural } from 'hearsay/internal/base'
+import { escapeForTerminal, plural } from 'hearsay-common'
 import { Upload } from '../agent-connection.ts'
 import { createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
@@ -63,7 +63,8 @@ function printChange(output: Output, { change, key }: RestoreChange): void {
 }
 
 async function upload(path: string, options: RestoreCommandOptions): Promise<RestoreResult> {
-  const { fileError, NODE_FILES, readFileChunks } = await import('hearsay/internal')
+  const { fileError, readFileChunks } = await import('hearsay-common/io')
+  const { NODE_FILES } = await import('hearsay-common/node')
   const { ProgressBar } = await import('../output/progress.ts')
   const { client, output } = createContext(options)
   const { overwrite, prefix, key, fromStore, dryRun } = options

@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError } from 'commander'
+import { escapeForTerminal } from 'hearsay-common'
 import pc from 'picocolors'
-import { escapeForTerminal } from 'hearsay/internal/base'
 import type { ChangeLine } from '../../index.ts'
 import { createContext } from '../command-context.ts'
 import { follow, type FollowOptions } from '../follow.ts'

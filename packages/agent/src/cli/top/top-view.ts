@@ -1,5 +1,5 @@
+import { escapeForTerminal, formatDurationUnits } from 'hearsay-common'
 import pc from 'picocolors'
-import { escapeForTerminal, formatDurationUnits } from 'hearsay/internal/base'
 import { colorStatus, describeSources } from '../output/describe.ts'
 import { table } from '../output/table.ts'
 import type { Load, Sort } from './load.ts'

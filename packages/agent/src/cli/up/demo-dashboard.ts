@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import { isOneOf, randomToken } from '../../access/tokens.ts'
 import { bearerToken } from '../../http/authentication.ts'
 import { foreignHostProblem, foreignOriginProblem } from '../../http/browser-guard.ts'

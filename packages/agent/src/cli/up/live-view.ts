@@ -1,5 +1,5 @@
+import { escapeForTerminal } from 'hearsay-common'
 import pc from 'picocolors'
-import { escapeForTerminal } from 'hearsay/internal/base'
 import { colorStatus, describeTags, timeOfDay } from '../output/describe.ts'
 import { table } from '../output/table.ts'
 import type { ServicesView } from './demo-services.ts'

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import { removeStaleTokenFiles } from '../../access/token-files.ts'
 import type { EventLine } from '../../index.ts'
 import { accessFromEnvironment } from '../agent-connection.ts'

@@ -1,4 +1,4 @@
-import { struct, text } from 'hearsay/internal'
+import { struct, text } from 'hearsay-common/msgpack'
 import type { RpcCommand } from '../command.ts'
 
 interface Auth {

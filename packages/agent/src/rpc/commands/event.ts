@@ -1,4 +1,4 @@
-import { blob, bool, struct, text } from 'hearsay/internal'
+import { blob, bool, struct, text } from 'hearsay-common/msgpack'
 import type { RpcCommand } from '../command.ts'
 
 interface EventRequest {

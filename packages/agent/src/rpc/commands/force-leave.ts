@@ -1,4 +1,4 @@
-import { bool, struct, text } from 'hearsay/internal'
+import { bool, struct, text } from 'hearsay-common/msgpack'
 import type { RpcCommand } from '../command.ts'
 
 interface ForceLeaveRequest {

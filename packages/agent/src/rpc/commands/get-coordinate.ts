@@ -1,4 +1,5 @@
-import { bool, COORDINATE, coordinateBody, type CoordinateBody, struct, text } from 'hearsay/internal'
+import { bool, struct, text } from 'hearsay-common/msgpack'
+import { COORDINATE, type CoordinateBody, coordinateBody } from 'hearsay/internal'
 import type { RpcCommand } from '../command.ts'
 
 interface CoordinateRequest {

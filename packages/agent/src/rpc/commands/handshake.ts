@@ -1,4 +1,4 @@
-import { int, struct } from 'hearsay/internal'
+import { int, struct } from 'hearsay-common/msgpack'
 import type { RpcCommand } from '../command.ts'
 
 interface Handshake {

@@ -1,5 +1,5 @@
 import type { HearsayNode, JoinResult } from 'hearsay'
-import { bool, int, listOf, struct, text } from 'hearsay/internal'
+import { bool, int, listOf, struct, text } from 'hearsay-common/msgpack'
 import type { RpcCommand } from '../command.ts'
 
 interface JoinRequest {

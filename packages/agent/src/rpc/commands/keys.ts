@@ -1,5 +1,5 @@
 import { HearsayError, type HearsayNode, type KeyReport } from 'hearsay'
-import { NO_ENTRIES, struct, type Struct, text } from 'hearsay/internal'
+import { NO_ENTRIES, type Struct, struct, text } from 'hearsay-common/msgpack'
 import { KEYS, type KeysBody } from '../bodies.ts'
 import type { RpcResponse, RpcCommand } from '../command.ts'
 

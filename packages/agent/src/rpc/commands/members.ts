@@ -1,4 +1,4 @@
-import { listOf, mapOf, struct, type Struct, text } from 'hearsay/internal'
+import { listOf, mapOf, type Struct, struct, text } from 'hearsay-common/msgpack'
 import { MEMBER, type MemberBody } from '../bodies.ts'
 import type { RpcCommand } from '../command.ts'
 import { memberBody } from '../member-body.ts'

@@ -1,10 +1,10 @@
-import { struct, text } from 'hearsay/internal'
+import { struct, text } from 'hearsay-common/msgpack'
 import type { LogLevel } from '../../log/log-level.ts'
 import type { LogLine } from '../../log/recent-log.ts'
 import { formatMessage } from '../../log/text-lines.ts'
-import { encodeResponse } from '../encode-response.ts'
 import { LOG_RECORD } from '../bodies.ts'
 import type { RpcCommand } from '../command.ts'
+import { encodeResponse } from '../encode-response.ts'
 
 interface MonitorRequest {
   LogLevel: string

@@ -1,8 +1,8 @@
 import type { QueryAnswer, QueryOptions } from 'hearsay'
-import { blob, bool, int, listOf, mapOf, NO_BYTES, struct, text, u8 } from 'hearsay/internal'
-import { encodeResponse, orNil } from '../encode-response.ts'
+import { blob, bool, int, listOf, mapOf, NO_BYTES, struct, text, u8 } from 'hearsay-common/msgpack'
 import { RESPONSE_RECORD } from '../bodies.ts'
 import type { RpcCommand } from '../command.ts'
+import { encodeResponse, orNil } from '../encode-response.ts'
 
 interface QueryRequest {
   FilterNodes: readonly string[]

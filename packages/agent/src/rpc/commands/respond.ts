@@ -1,4 +1,4 @@
-import { blob, lamport, struct } from 'hearsay/internal'
+import { blob, lamport, struct } from 'hearsay-common/msgpack'
 import type { RpcCommand } from '../command.ts'
 
 interface RespondRequest {

@@ -1,6 +1,6 @@
 import { availableParallelism, cpus } from 'node:os'
 import type { HearsayNode, NodeStats } from 'hearsay'
-import { type GoCodec, mapOf, text } from 'hearsay/internal'
+import { type GoCodec, mapOf, text } from 'hearsay-common/msgpack'
 import type { RpcCommand } from '../command.ts'
 
 type StatsSection = ReadonlyMap<string, string>

@@ -1,4 +1,4 @@
-import { lamport, struct } from 'hearsay/internal'
+import { lamport, struct } from 'hearsay-common/msgpack'
 import type { RpcCommand } from '../command.ts'
 
 interface StopRequest {

@@ -1,5 +1,5 @@
 import { coalesce, type CoalescedEvent } from 'hearsay'
-import { struct, text } from 'hearsay/internal'
+import { struct, text } from 'hearsay-common/msgpack'
 import type { RpcCommand } from '../command.ts'
 import { eventFilter } from '../event-filter.ts'
 import { eventRecord } from '../event-record.ts'

@@ -1,4 +1,4 @@
-import { listOf, mapOf, struct, text } from 'hearsay/internal'
+import { listOf, mapOf, struct, text } from 'hearsay-common/msgpack'
 import type { RpcCommand } from '../command.ts'
 
 interface TagsRequest {

@@ -1,4 +1,5 @@
-import { SocketBudget, socketShare } from 'hearsay/internal'
+import { SocketBudget } from 'hearsay-common/io'
+import { socketShare } from 'hearsay-common/node'
 import { formatGoDuration } from '../../consul/go-duration.ts'
 import { TurnQueue } from '../../turn-queue.ts'
 import { setDeadline } from '../deadline.ts'

@@ -1,4 +1,4 @@
-import { runProgram } from 'hearsay/internal'
+import { runProgram } from 'hearsay-common/node'
 import type { Check } from '../definitions.ts'
 import { type CheckResult, failure } from './probe.ts'
 

@@ -1,7 +1,7 @@
-import { errorMessage, HearsayError } from '../../base/errors.ts'
-import type { BaseNode } from '../../node/base-node.ts'
+import { errorMessage, HearsayError } from 'hearsay-common'
 import type { CacheApi } from '../../features/cache/index.ts'
 import type { PubSubApi, Topic } from '../../features/topics/index.ts'
+import type { BaseNode } from '../../node/base-node.ts'
 import { type Codec, decodeText } from '../../plugin-api/codec.ts'
 import { guardStaleness, type LocalCache } from './staleness-guard.ts'
 

@@ -1,4 +1,4 @@
-import { badOption } from '../../base/errors.ts'
+import { badOption } from 'hearsay-common'
 import { checkNode } from '../../plugin-api/check-node.ts'
 import { BusDriver, type BusNode } from './bus-driver.ts'
 import type { LocalCache } from './staleness-guard.ts'

@@ -1,13 +1,11 @@
 import { EventEmitter } from 'events'
 import type { PubSubEngine } from 'graphql-subscriptions'
-import { isUint8Array } from '../../base/bytes.ts'
-import { badOption, checkString, HearsayError } from '../../base/errors.ts'
-import { checkOptionTypes } from '../../node/option-types.ts'
-import { safely } from '../../node/safely.ts'
+import { badOption, checkOptionTypes, checkString, HearsayError, isUint8Array } from 'hearsay-common'
+import { safely } from 'hearsay-common/io'
 import type { PubSubApi, Topic, TopicGap, TopicMessage } from '../../features/topics/index.ts'
+import { checkNode } from '../../plugin-api/check-node.ts'
 import { type Codec, type CodecName, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
 import { decodeStructured, encodeStructured } from '../../plugin-api/structured-codec.ts'
-import { checkNode } from '../../plugin-api/check-node.ts'
 import { TriggerIterator } from './trigger-iterator.ts'
 
 /** Options for {@link HearsayPubSub}. */

@@ -1,4 +1,4 @@
-import { BoundedStream } from '../../node/bounded-stream.ts'
+import { BoundedStream } from 'hearsay-common/io'
 
 /** A bounded iterator that subscribes on its first `next()`, so that one that is never read holds no resources. */
 export class TriggerIterator extends BoundedStream<{ readonly payload: unknown }> {

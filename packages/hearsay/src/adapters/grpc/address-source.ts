@@ -1,4 +1,4 @@
-import type { HostPort } from '../../base/address.ts'
+import type { HostPort } from 'hearsay-common'
 
 /** A parsed channel target, such as `hearsay:///orders?role=api`. */
 export interface ServiceTarget {

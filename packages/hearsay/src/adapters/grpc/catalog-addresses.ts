@@ -1,4 +1,4 @@
-import type { HostPort } from '../../base/address.ts'
+import type { HostPort } from 'hearsay-common'
 import { type Catalog, selectInstances, type ServiceInstance } from '../../features/catalog/index.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { AddressSource, ServiceTarget } from './address-source.ts'

@@ -1,4 +1,4 @@
-import { type HostPort, parseAddress } from '../../base/address.ts'
+import { type HostPort, parseAddress } from 'hearsay-common'
 import type { Member } from '../../node/api.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { AddressSource, ServiceTarget } from './address-source.ts'

@@ -1,4 +1,4 @@
-import type { HostPort } from '../../base/address.ts'
+import type { HostPort } from 'hearsay-common'
 import type { AddressSource, ServiceTarget } from './address-source.ts'
 
 /** The parts of `@grpc/grpc-js` that the resolver uses. */

@@ -1,6 +1,6 @@
+import { errorMessage, HearsayError } from 'hearsay-common'
+import { safely } from 'hearsay-common/io'
 import { Adapter, type BroadcastOptions } from 'socket.io-adapter'
-import { errorMessage, HearsayError } from '../../base/errors.ts'
-import { safely } from '../../node/safely.ts'
 import type { Channel, Receiver } from './channel.ts'
 import type { Command, Frame } from './messages.ts'
 import { EncodedEvent, type Namespace, type Packet, PacketCodec, type Socket } from './packet-codec.ts'

@@ -1,7 +1,7 @@
-import { badOption, errorMessage, HearsayError } from '../../base/errors.ts'
-import type { Member } from '../../node/api.ts'
-import { safely } from '../../node/safely.ts'
+import { badOption, errorMessage, HearsayError } from 'hearsay-common'
+import { safely } from 'hearsay-common/io'
 import type { Topic, TopicGap, TopicMessage } from '../../features/topics/index.ts'
+import type { Member } from '../../node/api.ts'
 import {
   type CallId,
   type CallInfo,

@@ -1,7 +1,5 @@
+import { badOption, checkDelay, checkOptionTypes, HearsayError, WarningRateLimiter } from 'hearsay-common'
 import type { Adapter } from 'socket.io-adapter'
-import { badOption, HearsayError } from '../../base/errors.ts'
-import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
-import { WarningRateLimiter } from '../../node/warning-rate-limiter.ts'
 import type { TopicGap } from '../../features/topics/index.ts'
 import { HearsayAdapter } from './adapter.ts'
 import { Channel } from './channel.ts'

@@ -1,4 +1,4 @@
-import { errorMessage, HearsayError } from '../../base/errors.ts'
+import { errorMessage, HearsayError } from 'hearsay-common'
 
 /** The limit of a topic message and of a request. */
 export const MAX_MESSAGE_BYTES: number = 16 * 1024 * 1024

@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import { type Frame, MAX_MESSAGE_BYTES, serialize } from './messages.ts'
 
 const ACK = 3

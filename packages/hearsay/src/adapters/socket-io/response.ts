@@ -1,5 +1,4 @@
-import { Fifo } from '../../base/fifo.ts'
-import type { HearsayError } from '../../base/errors.ts'
+import { Fifo, type HearsayError } from 'hearsay-common'
 import { encodeMessage, type Frame, type ResponseHeader } from './messages.ts'
 
 /** A part is full at about this size, so that a response can exceed the limit of one request. */

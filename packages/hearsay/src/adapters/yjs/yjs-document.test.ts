@@ -1,9 +1,9 @@
 import fc from 'fast-check'
+import { DecodeError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
-import { HybridClock } from '../../replication/clocks/hybrid-clock.ts'
 import { CrdtReplica } from '../../features/crdt/protocol/types/replica.ts'
-import { DecodeError } from '../../base/encoding/decode-error.ts'
+import { HybridClock } from '../../replication/clocks/hybrid-clock.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { YjsDocument } from './yjs-document.ts'
 

@@ -1,7 +1,7 @@
+import { errorMessage, HearsayError } from 'hearsay-common'
+import { safely } from 'hearsay-common/io'
 import * as Y from 'yjs'
-import { errorMessage, HearsayError } from '../../base/errors.ts'
 import type { ReplicaContext } from '../../features/crdt/index.ts'
-import { safely } from '../../node/safely.ts'
 import { YjsState } from './yjs-state.ts'
 
 /** Transaction origin of updates that come from a peer or from another handle on this node. */

@@ -1,8 +1,5 @@
+import { type ByteReader, type ByteWriter, DecodeError, errorMessage } from 'hearsay-common'
 import * as Y from 'yjs'
-import type { ByteReader } from '../../base/encoding/byte-reader.ts'
-import type { ByteWriter } from '../../base/encoding/byte-writer.ts'
-import { DecodeError } from '../../base/encoding/decode-error.ts'
-import { errorMessage } from '../../base/errors.ts'
 import type { CrdtState } from '../../features/crdt/index.ts'
 import { CausalContext } from '../../replication/clocks/causal-context.ts'
 

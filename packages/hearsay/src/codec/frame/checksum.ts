@@ -1,5 +1,5 @@
-import type { MsgpackReader } from '../msgpack/reader.ts'
-import { WireError } from '../../core/wire-error.ts'
+import { WireError } from 'hearsay-common'
+import type { MsgpackReader } from 'hearsay-common/msgpack'
 import { crc32 } from './crc32.ts'
 
 /** The message type of the checksum header, which is `0c` followed by a CRC-32 and the message. */

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
+import type { WireError } from 'hearsay-common'
+import { MsgpackReader } from 'hearsay-common/msgpack'
 import { describe, expect, it } from 'vitest'
-import { MsgpackReader } from '../msgpack/reader.ts'
-import type { WireError } from '../../core/wire-error.ts'
 import { type CompoundParts, readCompound } from './compound.ts'
 
 function compound(parts: readonly Uint8Array[]): Uint8Array {

@@ -1,4 +1,4 @@
-import { type MsgpackReader, truncated } from '../msgpack/reader.ts'
+import { type MsgpackReader, truncated } from 'hearsay-common/msgpack'
 
 /** The message type of a compound, which holds several messages. */
 export const COMPOUND = 7

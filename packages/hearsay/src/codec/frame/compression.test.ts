@@ -1,9 +1,7 @@
 import fc from 'fast-check'
+import type { WireError } from 'hearsay-common'
+import { encodeValue, MsgpackReader, MsgpackWriter } from 'hearsay-common/msgpack'
 import { describe, expect, it } from 'vitest'
-import { MsgpackReader } from '../msgpack/reader.ts'
-import { encodeValue } from '../msgpack/struct.ts'
-import { MsgpackWriter } from '../msgpack/writer.ts'
-import type { WireError } from '../../core/wire-error.ts'
 import { COMPRESS, COMPRESS_BODY, compress, inflate as read, compressIfSmaller } from './compression.ts'
 import { LzwEncoder } from './lzw-encoder.ts'
 

@@ -1,8 +1,14 @@
-import { blob, type GoCodec, text, u8 } from '../msgpack/go-codecs.ts'
-import type { MsgpackReader } from '../msgpack/reader.ts'
-import { encodeValue, struct } from '../msgpack/struct.ts'
-import type { MsgpackWriter } from '../msgpack/writer.ts'
-import { WireError } from '../../core/wire-error.ts'
+import { WireError } from 'hearsay-common'
+import {
+  blob,
+  encodeValue,
+  type GoCodec,
+  type MsgpackReader,
+  type MsgpackWriter,
+  struct,
+  text,
+  u8,
+} from 'hearsay-common/msgpack'
 import { LzwDecoder } from './lzw-decoder.ts'
 import { LzwEncoder } from './lzw-encoder.ts'
 

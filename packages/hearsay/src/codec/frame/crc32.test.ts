@@ -1,8 +1,8 @@
 import { crc32 as zlibCrc32 } from 'node:zlib'
 import fc from 'fast-check'
+import { WireError } from 'hearsay-common'
+import { MsgpackReader } from 'hearsay-common/msgpack'
 import { describe, expect, it } from 'vitest'
-import { MsgpackReader } from '../msgpack/reader.ts'
-import { WireError } from '../../core/wire-error.ts'
 import { CHECKSUM, CHECKSUM_SIZE, skipChecksum } from './checksum.ts'
 import { crc32 } from './crc32.ts'
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
+import type { WireError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import type { WireError } from '../../core/wire-error.ts'
 import { LABEL_HEADER, labelHeader, skipLabel } from './label.ts'
 
 function outcome(bytes: Uint8Array, label: string): string | number {

@@ -1,5 +1,4 @@
-import { encodeUtf8 } from '../../base/utf8.ts'
-import { WireError } from '../../core/wire-error.ts'
+import { encodeUtf8, WireError } from 'hearsay-common'
 
 /** The first byte of a label header. */
 export const LABEL_HEADER = 244

@@ -1,4 +1,4 @@
-import { WireError } from '../../core/wire-error.ts'
+import { WireError } from 'hearsay-common'
 import { CLEAR, CODES, END, FIRST_ENTRY, MAX_WIDTH, MIN_WIDTH } from './lzw.ts'
 
 /**

@@ -1,7 +1,6 @@
 import fc from 'fast-check'
+import { Rng, WireError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../base/rng.ts'
-import { WireError } from '../../core/wire-error.ts'
 import { LzwDecoder } from './lzw-decoder.ts'
 import { LzwEncoder } from './lzw-encoder.ts'
 import { CLEAR, END, MAX_WIDTH, MIN_WIDTH } from './lzw.ts'

@@ -1,6 +1,6 @@
+import { WireError } from 'hearsay-common'
 import type { Address, AddressBook } from '../../core/address-book.ts'
 import type { PeerId } from '../../core/env.ts'
-import { WireError } from '../../core/wire-error.ts'
 
 /** Converts between wire addresses and peer ids. */
 export class Addresses {

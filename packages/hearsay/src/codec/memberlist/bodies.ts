@@ -1,5 +1,4 @@
-import { blob, bool, int, sharedBlob, text, u16, u32 } from '../msgpack/go-codecs.ts'
-import { struct, type Struct } from '../msgpack/struct.ts'
+import { blob, bool, int, sharedBlob, type Struct, struct, text, u16, u32 } from 'hearsay-common/msgpack'
 
 /**
  * memberlist's wire structs, with Go's field names in declaration order. Absent and nil byte strings decode as empty.

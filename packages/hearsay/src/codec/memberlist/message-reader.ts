@@ -1,3 +1,5 @@
+import { WireError } from 'hearsay-common'
+import { MsgpackReader } from 'hearsay-common/msgpack'
 import type { Message } from '../../core/message.ts'
 import {
   type Ack,
@@ -16,10 +18,8 @@ import {
   SWIM_TAGS,
   type UserData,
 } from '../../membership/swim/messages.ts'
-import { MsgpackReader } from '../msgpack/reader.ts'
 import { SERF_IDS } from '../serf/bodies.ts'
 import { readSerfMessage, readSerfState } from '../serf/to-message.ts'
-import { WireError } from '../../core/wire-error.ts'
 import type { WireOptions } from '../wire-options.ts'
 import { Addresses } from './addresses.ts'
 import { ACCUSATION, ACK, ALIVE, ERR, INDIRECT_PING, NACK, PING, type PushPullNode, SUSPECT } from './bodies.ts'

@@ -1,3 +1,4 @@
+import { MsgpackWriter, NO_BYTES, type Sink } from 'hearsay-common/msgpack'
 import type { Address } from '../../core/address-book.ts'
 import type { Message } from '../../core/message.ts'
 import { SERF_TAGS, type SerfMessage } from '../../membership/serf/messages.ts'
@@ -15,9 +16,6 @@ import {
   SWIM_TAGS,
   type SwimMessage,
 } from '../../membership/swim/messages.ts'
-import { NO_BYTES } from '../msgpack/reader.ts'
-import type { Sink } from '../msgpack/sink.ts'
-import { MsgpackWriter } from '../msgpack/writer.ts'
 import {
   writeJoin,
   writeLeave,

@@ -1,4 +1,6 @@
 import fc from 'fast-check'
+import { WireError } from 'hearsay-common'
+import { blob, encodeValue, MsgpackReader, MsgpackWriter } from 'hearsay-common/msgpack'
 import { describe, expect, it } from 'vitest'
 import {
   ARBITRARY_BOOK,
@@ -11,11 +13,6 @@ import type { PeerId } from '../../core/env.ts'
 import type { Message } from '../../core/message.ts'
 import { SERF_TAGS } from '../../membership/serf/messages.ts'
 import { type Ack, type Alive, type PushPull, SWIM_TAGS, type UserData } from '../../membership/swim/messages.ts'
-import { blob } from '../msgpack/go-codecs.ts'
-import { MsgpackReader } from '../msgpack/reader.ts'
-import { encodeValue } from '../msgpack/struct.ts'
-import { MsgpackWriter } from '../msgpack/writer.ts'
-import { WireError } from '../../core/wire-error.ts'
 import { Addresses } from './addresses.ts'
 import { ALIVE, PUSH_PULL_NODE, PING } from './bodies.ts'
 import { WIRE_IDS } from './message-ids.ts'

@@ -1,4 +1,4 @@
-import { NO_BYTES } from '../msgpack/reader.ts'
+import { NO_BYTES } from 'hearsay-common/msgpack'
 import type { Versions } from '../../membership/swim/messages.ts'
 
 const COUNT = 6

@@ -1,6 +1,20 @@
-import { mapOf, nullable, listOf } from '../msgpack/containers.ts'
-import { blob, bool, float, int, type GoCodec, lamport, text, u16, u32, u8 } from '../msgpack/go-codecs.ts'
-import { struct, type Struct } from '../msgpack/struct.ts'
+import {
+  blob,
+  bool,
+  float,
+  type GoCodec,
+  int,
+  lamport,
+  listOf,
+  mapOf,
+  nullable,
+  type Struct,
+  struct,
+  text,
+  u16,
+  u32,
+  u8,
+} from 'hearsay-common/msgpack'
 
 /** Serf's wire structs. Each follows a type byte from {@link SERF_IDS}. */
 

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
+import { WireError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { checkCoordinateBytes } from '../../../../../test/vectors/check-coordinate-vectors.ts'
 import { origin } from '../../membership/coordinates/coordinate.ts'
-import { WireError } from '../../core/wire-error.ts'
 import { coordinateCodec, decodeCoordinate, encodeCoordinate } from './coordinates.ts'
 
 describe('a coordinate on the wire', () => {

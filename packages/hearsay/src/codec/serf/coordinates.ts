@@ -1,8 +1,7 @@
+import { WireError } from 'hearsay-common'
+import { MsgpackReader, MsgpackWriter } from 'hearsay-common/msgpack'
 import type { Coordinate } from '../../membership/coordinates/coordinate.ts'
 import type { CoordinateCodec } from '../../membership/coordinates/coordinates.ts'
-import { MsgpackReader } from '../msgpack/reader.ts'
-import { MsgpackWriter } from '../msgpack/writer.ts'
-import { WireError } from '../../core/wire-error.ts'
 import { COORDINATE, type CoordinateBody } from './bodies.ts'
 
 /** The first byte of an ack's payload. */

@@ -1,3 +1,4 @@
+import { NO_BYTES, NO_ITEMS, type Sink } from 'hearsay-common/msgpack'
 import type {
   JoinIntent,
   LeaveIntent,
@@ -8,9 +9,6 @@ import type {
   UserEvent,
 } from '../../membership/serf/messages.ts'
 import type { Addresses } from '../memberlist/addresses.ts'
-import { NO_ITEMS } from '../msgpack/containers.ts'
-import { NO_BYTES } from '../msgpack/reader.ts'
-import type { Sink } from '../msgpack/sink.ts'
 import {
   type EventSlotBody,
   JOIN,

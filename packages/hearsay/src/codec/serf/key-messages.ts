@@ -1,6 +1,5 @@
-import { MsgpackReader } from '../msgpack/reader.ts'
-import { MsgpackWriter } from '../msgpack/writer.ts'
-import { WireError } from '../../core/wire-error.ts'
+import { WireError } from 'hearsay-common'
+import { MsgpackReader, MsgpackWriter } from 'hearsay-common/msgpack'
 import { KEY_REQUEST, KEY_RESPONSE, SERF_IDS } from './bodies.ts'
 
 /** A member's response to a keyring query. */

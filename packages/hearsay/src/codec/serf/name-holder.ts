@@ -1,6 +1,5 @@
-import { MsgpackReader } from '../msgpack/reader.ts'
-import { MsgpackWriter } from '../msgpack/writer.ts'
-import { WireError } from '../../core/wire-error.ts'
+import { WireError } from 'hearsay-common'
+import { MsgpackReader, MsgpackWriter } from 'hearsay-common/msgpack'
 import { CONFLICT_RESPONSE, SERF_IDS } from './bodies.ts'
 
 /** The member that holds a name, as reported in response to the `_serf_conflict` query. */

@@ -1,4 +1,5 @@
 import fc from 'fast-check'
+import { WireError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { readVectors } from '../../../../../test/vectors/read-vectors.ts'
 import { fromHex, toHex, type Vector } from '../../../../../test/vectors/vector-files.ts'
@@ -6,7 +7,6 @@ import { AddressBook } from '../../core/address-book.ts'
 import type { Message } from '../../core/message.ts'
 import type { Relay } from '../../membership/serf/messages.ts'
 import { PacketCodec } from '../packet-codec.ts'
-import { WireError } from '../../core/wire-error.ts'
 import { decodeKeyResponse, decodeKeyRequest, encodeKeyResponse, encodeKeyRequest } from './key-messages.ts'
 import { decodeNameHolder, encodeNameHolder } from './name-holder.ts'
 

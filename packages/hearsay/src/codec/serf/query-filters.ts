@@ -1,9 +1,6 @@
+import { WireError } from 'hearsay-common'
+import { encodeValue, listOf, MsgpackReader, type Struct, struct, text } from 'hearsay-common/msgpack'
 import type { QueryFilter } from '../../membership/serf/messages.ts'
-import { listOf } from '../msgpack/containers.ts'
-import { text } from '../msgpack/go-codecs.ts'
-import { MsgpackReader } from '../msgpack/reader.ts'
-import { encodeValue, struct, type Struct } from '../msgpack/struct.ts'
-import { WireError } from '../../core/wire-error.ts'
 
 /** The first byte of a filter. */
 const FILTER_IDS = { nodes: 0, tag: 1 } as const

@@ -1,5 +1,7 @@
 import { encode as encodeMsgpack } from '@msgpack/msgpack'
 import fc from 'fast-check'
+import { WireError } from 'hearsay-common'
+import { encodeValue, MsgpackReader, MsgpackWriter } from 'hearsay-common/msgpack'
 import { describe, expect, it } from 'vitest'
 import {
   ARBITRARY_BOOK,
@@ -12,11 +14,7 @@ import {
 import type { Message } from '../../core/message.ts'
 import { type Query, SERF_TAGS, type SerfState } from '../../membership/serf/messages.ts'
 import { Addresses } from '../memberlist/addresses.ts'
-import { MsgpackReader } from '../msgpack/reader.ts'
-import { encodeValue } from '../msgpack/struct.ts'
-import { MsgpackWriter } from '../msgpack/writer.ts'
 import { PacketCodec } from '../packet-codec.ts'
-import { WireError } from '../../core/wire-error.ts'
 import { QUERY, SERF_IDS } from './bodies.ts'
 import { writeSerfState } from './from-message.ts'
 import { readSerfMessage, readSerfState } from './to-message.ts'

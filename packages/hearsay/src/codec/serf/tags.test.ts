@@ -1,8 +1,7 @@
 import { decode as decodeMsgpack } from '@msgpack/msgpack'
 import fc from 'fast-check'
+import { encodeUtf8, WireError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { encodeUtf8 } from '../../base/utf8.ts'
-import { WireError } from '../../core/wire-error.ts'
 import { decodeTags, encodeTags } from './tags.ts'
 
 describe('tags in member metadata', () => {

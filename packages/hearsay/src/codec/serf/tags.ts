@@ -1,8 +1,5 @@
-import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
-import { mapOf } from '../msgpack/containers.ts'
-import { text } from '../msgpack/go-codecs.ts'
-import { MsgpackReader } from '../msgpack/reader.ts'
-import { encodeValue } from '../msgpack/struct.ts'
+import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
+import { encodeValue, mapOf, MsgpackReader, text } from 'hearsay-common/msgpack'
 
 /** The first byte of metadata that contains tags. Any other metadata is an old node's role. */
 const MAGIC = 0xff

@@ -1,3 +1,4 @@
+import type { MsgpackReader } from 'hearsay-common/msgpack'
 import type { Message } from '../../core/message.ts'
 import {
   type JoinIntent,
@@ -10,7 +11,6 @@ import {
   type UserEvent,
 } from '../../membership/serf/messages.ts'
 import type { Addresses } from '../memberlist/addresses.ts'
-import type { MsgpackReader } from '../msgpack/reader.ts'
 import { JOIN, LEAVE, QUERY, QUERY_RESPONSE, RELAY_HEADER, SERF_IDS, STATE, USER_EVENT } from './bodies.ts'
 import { NS_PER_MS } from './from-message.ts'
 import { decodeFilter } from './query-filters.ts'

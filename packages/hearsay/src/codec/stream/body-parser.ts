@@ -1,3 +1,5 @@
+import { WireError } from 'hearsay-common'
+import { MAX_ITEMS, type MsgpackReader } from 'hearsay-common/msgpack'
 import type { Message } from '../../core/message.ts'
 import { type MemberRecord, type PushPull, type PushPullReply, SWIM_TAGS } from '../../membership/swim/messages.ts'
 import {
@@ -8,11 +10,8 @@ import {
   USER_HEADER,
 } from '../memberlist/bodies.ts'
 import { type MessageReader, withCluster } from '../memberlist/message-reader.ts'
-import { MAX_ITEMS } from '../msgpack/containers.ts'
-import type { MsgpackReader } from '../msgpack/reader.ts'
-import { WireError } from '../../core/wire-error.ts'
-import { ValueReader } from './value-reader.ts'
 import type { StreamBuffer } from './stream-buffer.ts'
+import { ValueReader } from './value-reader.ts'
 
 /** The maximum size of user state, a user message or a compressed message, in bytes. */
 export const MAX_USER_BYTES = 20_971_520

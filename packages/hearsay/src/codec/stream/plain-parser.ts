@@ -1,9 +1,9 @@
+import { WireError } from 'hearsay-common'
+import { type MsgpackReader, truncated } from 'hearsay-common/msgpack'
 import type { Message } from '../../core/message.ts'
 import { COMPRESS, inflate, STREAM_INFLATED_LIMIT } from '../frame/compression.ts'
-import { type MessageReader, readRefusal, readStreamAck } from '../memberlist/message-reader.ts'
 import { WIRE_IDS } from '../memberlist/message-ids.ts'
-import { type MsgpackReader, truncated } from '../msgpack/reader.ts'
-import { WireError } from '../../core/wire-error.ts'
+import { type MessageReader, readRefusal, readStreamAck } from '../memberlist/message-reader.ts'
 import { type BodyParser, MAX_USER_BYTES, PushPullParser, StructParser, UserParser } from './body-parser.ts'
 import { StreamBuffer } from './stream-buffer.ts'
 

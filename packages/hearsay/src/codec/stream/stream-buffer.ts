@@ -1,4 +1,4 @@
-import { WireError } from '../../core/wire-error.ts'
+import { WireError } from 'hearsay-common'
 
 /** The maximum size of a stream, equal to the limit on decompressed data. */
 export const MAX_STREAM = 41_943_040

@@ -1,7 +1,5 @@
-import type { GoCodec } from '../msgpack/go-codecs.ts'
-import { ObjectScanner } from '../msgpack/object-scanner.ts'
-import { MsgpackReader } from '../msgpack/reader.ts'
-import { WireError } from '../../core/wire-error.ts'
+import { WireError } from 'hearsay-common'
+import { type GoCodec, MsgpackReader, ObjectScanner } from 'hearsay-common/msgpack'
 import type { StreamBuffer } from './stream-buffer.ts'
 
 /** Far larger than any legitimate header or row. */

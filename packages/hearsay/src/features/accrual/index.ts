@@ -1,5 +1,4 @@
-import type { Overrides } from '../../base/overrides.ts'
-import type { MountedProtocol, Plugin, PluginContext } from '../../node/plugin.ts'
+import type { Overrides } from 'hearsay-common'
 import { AccrualLevel } from '../../membership/detection/phi/evidence/accrual-level.ts'
 import {
   type AccrualOptions,
@@ -10,6 +9,7 @@ import { SuspicionForwarder } from '../../membership/detection/phi/evidence/susp
 import type { AccrualEvent } from '../../membership/detection/phi/heartbeats/events.ts'
 import { Heartbeats } from '../../membership/detection/phi/heartbeats/heartbeats.ts'
 import { HEARTBEAT_PROTOCOL } from '../../membership/detection/phi/heartbeats/protocol.ts'
+import type { MountedProtocol, Plugin, PluginContext } from '../../node/plugin.ts'
 
 /** The options of `createNode()` that configure {@link accrual}. */
 export interface AccrualPluginOptions {

@@ -1,17 +1,14 @@
-import type { NodeWarning } from '../../base/errors.ts'
-import { badOption, HearsayError } from '../../base/errors.ts'
+import { badOption, checkName, checkOptionTypes, HearsayError, type NodeWarning } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
-import { checkOptionTypes } from '../../node/option-types.ts'
 import type { PluginContext } from '../../node/plugin.ts'
+import { guarded, memberOf } from '../../plugin-api/context.ts'
+import { DrainState } from '../../plugin-api/drain-state.ts'
+import { Gauge, type GaugeHost, type GaugeOptions } from './gauge.ts'
+import { checkGroupBy, type GroupAttributes, groupName } from './group-by.ts'
 import type { Aggregate } from './protocol/aggregates.ts'
 import type { QuantitySource } from './protocol/aggregation.ts'
 import { GroupedAggregation } from './protocol/grouped-aggregation.ts'
 import { AGGREGATION_PROTOCOL } from './protocol/protocol.ts'
-import { guarded, memberOf } from '../../plugin-api/context.ts'
-import { DrainState } from '../../plugin-api/drain-state.ts'
-import { checkName } from '../../plugin-api/validation.ts'
-import { Gauge, type GaugeHost, type GaugeOptions } from './gauge.ts'
-import { checkGroupBy, type GroupAttributes, groupName } from './group-by.ts'
 
 /** The maximum number of gauge names in a cluster or group. Each adds a few hundred bytes to every aggregation message. */
 const MAX_GAUGES = 64

@@ -1,6 +1,5 @@
-import { badOption } from '../../base/errors.ts'
+import { badOption, checkName } from 'hearsay-common'
 import type { Member } from '../../node/api.ts'
-import { checkName } from '../../plugin-api/validation.ts'
 
 const TAG_PREFIX = 'tag:'
 

@@ -1,9 +1,9 @@
+import { checkNames } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
-import type { Aggregate } from './protocol/aggregates.ts'
-import { aggregationOptions } from './protocol/options.ts'
-import { checkNames } from '../../plugin-api/validation.ts'
 import type { Gauge, GaugeOptions } from './gauge.ts'
 import { type AggregationSettings, Gauges } from './gauges.ts'
+import type { Aggregate } from './protocol/aggregates.ts'
+import { aggregationOptions } from './protocol/options.ts'
 
 export { Gauge, type GaugeOptions } from './gauge.ts'
 export type { AggregationSettings } from './gauges.ts'

@@ -1,5 +1,4 @@
-import { isUint8Array } from '../../base/bytes.ts'
-import { badOption, HearsayError } from '../../base/errors.ts'
+import { badOption, HearsayError, isUint8Array } from 'hearsay-common'
 import type { StateRejectedEvent } from '../../core/ports.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { BestEffortDrain } from '../../plugin-api/best-effort-drain.ts'

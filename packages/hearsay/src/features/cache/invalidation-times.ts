@@ -1,4 +1,4 @@
-import { hashText } from '../../base/text-hash.ts'
+import { hashText } from 'hearsay-common'
 import type { Invalidation } from './protocol/messages.ts'
 
 const BUCKETS = 1024

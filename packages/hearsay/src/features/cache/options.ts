@@ -1,6 +1,4 @@
-import { badOption, checkString, HearsayError } from '../../base/errors.ts'
-import { utf8Length } from '../../base/utf8.ts'
-import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import { badOption, checkDelay, checkOptionTypes, checkString, HearsayError, utf8Length } from 'hearsay-common'
 import type { CacheOptions, WrapOptions } from './api.ts'
 
 const MAX_KEY_BYTES = 1024

@@ -1,9 +1,9 @@
-import { errorMessage } from '../../base/errors.ts'
-import type { Invalidation } from './protocol/messages.ts'
+import { errorMessage } from 'hearsay-common'
 import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import type { CacheRedis } from './api.ts'
 import { withDeadline } from './deadline.ts'
+import type { Invalidation } from './protocol/messages.ts'
 
 /** After a failure, Redis is not used for this long. */
 const RETRY_MS = 1000

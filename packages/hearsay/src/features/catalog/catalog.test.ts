@@ -1,10 +1,10 @@
+import { randomInt, Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { randomInt, Rng } from '../../base/rng.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { PluginContext } from '../../node/plugin.ts'
-import { CATALOG_PROTOCOL, CATALOG_TAGS, type CatalogMessage } from './protocol/protocol.ts'
-import { virtualNetwork } from '../../testing/index.ts'
 import { catalog, type CatalogOptions, type ServiceInstance } from '../../plugins/index.ts'
+import { virtualNetwork } from '../../testing/index.ts'
+import { CATALOG_PROTOCOL, CATALOG_TAGS, type CatalogMessage } from './protocol/protocol.ts'
 
 async function cluster(size: number, options: CatalogOptions = {}) {
   const net = virtualNetwork()

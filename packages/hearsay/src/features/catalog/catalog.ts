@@ -1,11 +1,14 @@
-import { sameBytes } from '../../base/bytes.ts'
-import { badOption, checkString, HearsayError } from '../../base/errors.ts'
-import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
-import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import {
+  badOption,
+  checkDelay,
+  checkOptionTypes,
+  checkString,
+  decodeUtf8,
+  encodeUtf8,
+  HearsayError,
+  sameBytes,
+} from 'hearsay-common'
 import type { MountedProtocol } from '../../node/plugin.ts'
-import type { CatalogGossip } from './protocol/catalog-gossip.ts'
-import { entryBytes, type OwnerState } from './protocol/owner-state.ts'
-import { type CatalogEvent, MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './protocol/protocol.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { Operation } from '../../plugin-api/pending-operations.ts'
 import { restartIntent } from '../../plugin-api/restart-intent.ts'
@@ -23,6 +26,9 @@ import type {
 } from './api.ts'
 import { type CatalogRecord, decodeRecord, encodeRecord, keyOf, type RestartPolicy } from './entries.ts'
 import type { Listing } from './listing.ts'
+import type { CatalogGossip } from './protocol/catalog-gossip.ts'
+import { entryBytes, type OwnerState } from './protocol/owner-state.ts'
+import { type CatalogEvent, MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './protocol/protocol.ts'
 import { checkIdentifier, toNode, toService } from './records.ts'
 import { checkQuery, selectInstances } from './select.ts'
 import { Watches } from './watches.ts'

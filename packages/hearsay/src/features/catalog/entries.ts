@@ -1,4 +1,4 @@
-import { badOption } from '../../base/errors.ts'
+import { badOption } from 'hearsay-common'
 import type { NodeDescription, Service } from './api.ts'
 import { toNode, toService } from './records.ts'
 

@@ -1,9 +1,9 @@
-import { decodeUtf8 } from '../../base/utf8.ts'
-import type { OwnerState } from './protocol/owner-state.ts'
-import type { Entry } from './protocol/protocol.ts'
+import { decodeUtf8 } from 'hearsay-common'
 import type { Context } from '../../plugin-api/context.ts'
 import type { HealthCheck, NodeDescription, Service } from './api.ts'
 import { type CatalogRecord, decodeRecord, keyOf, type RestartPolicy } from './entries.ts'
+import type { OwnerState } from './protocol/owner-state.ts'
+import type { Entry } from './protocol/protocol.ts'
 import { worstStatus } from './records.ts'
 import { CatalogTable } from './table.ts'
 

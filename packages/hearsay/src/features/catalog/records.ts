@@ -1,8 +1,13 @@
-import { badOption, checkString, errorMessage } from '../../base/errors.ts'
-import { hasLoneSurrogate, utf8Length } from '../../base/utf8.ts'
+import {
+  badOption,
+  checkOptionTypes,
+  checkString,
+  errorMessage,
+  hasLoneSurrogate,
+  utf8Length,
+  WireError,
+} from 'hearsay-common'
 import { type Field, TEXT } from '../../core/fields.ts'
-import { WireError } from '../../core/wire-error.ts'
-import { checkOptionTypes } from '../../node/option-types.ts'
 import type {
   HealthCheck,
   HealthCheckInput,

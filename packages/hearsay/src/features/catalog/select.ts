@@ -1,5 +1,4 @@
-import { checkString } from '../../base/errors.ts'
-import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
+import { checkOptionTypes, checkString, type OptionTypes } from 'hearsay-common'
 import type { InstanceQuery, ServiceInstance } from './api.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { safely } from '../../node/safely.ts'
+import { safely } from 'hearsay-common/io'
 import type { CatalogNode, CatalogResource, CatalogView, NodeDescription, Service, ServiceInstance } from './api.ts'
 import { worstStatus } from './records.ts'
 

@@ -1,4 +1,4 @@
-import { KeyedListeners } from '../../base/keyed-listeners.ts'
+import { KeyedListeners } from 'hearsay-common'
 import type { CatalogResource, CatalogView, ServiceInstance } from './api.ts'
 
 type Instances = readonly ServiceInstance[]

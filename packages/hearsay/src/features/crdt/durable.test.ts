@@ -1,9 +1,11 @@
+import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { YjsDocument } from '../../adapters/yjs/index.ts'
 import { crc32 } from '../../codec/index.ts'
 import type { StorageWrite } from '../../core/record-storage.ts'
-import type { HearsayNode, NodeWarning } from '../../index.ts'
+import type { HearsayNode } from '../../index.ts'
+import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import { BoundedCounter } from './protocol/types/bounded-counter.ts'
 import type { Crdt, CrdtState } from './protocol/types/crdt.ts'
 import { DdSketch } from './protocol/types/dd-sketch.ts'
@@ -18,7 +20,6 @@ import { OrSet } from './protocol/types/or-set.ts'
 import { PnCounter } from './protocol/types/pn-counter.ts'
 import { Stock } from './protocol/types/stock.ts'
 import { TopK } from './protocol/types/top-k.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 
 type Pair = [HearsayNode, HearsayNode]
 type Rows = (readonly [key: string, bytes: Uint8Array])[]

@@ -1,12 +1,13 @@
+import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode, NodeWarning, ReplicatedValue } from '../../index.ts'
+import type { HearsayNode, ReplicatedValue } from '../../index.ts'
+import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import { BoundedCounter } from './protocol/types/bounded-counter.ts'
 import type { Crdt } from './protocol/types/crdt.ts'
 import type { EscrowLedger } from './protocol/types/escrow-ledger.ts'
 import type { Escrow } from './protocol/types/escrow.ts'
 import { GCounter } from './protocol/types/g-counter.ts'
 import { Stock } from './protocol/types/stock.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 
 type Shop = ReplicatedValue<BoundedCounter>
 type Trio<T> = [T, T, T]

@@ -1,13 +1,14 @@
+import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it, vi } from 'vitest'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
-import type { HearsayNode, NodeWarning } from '../../index.ts'
+import type { HearsayNode } from '../../index.ts'
 import type { Plugin } from '../../node/plugin.ts'
+import { virtualNetwork } from '../../testing/index.ts'
 import type { ReplicaContext } from './protocol/types/crdt.ts'
 import { GCounter } from './protocol/types/g-counter.ts'
 import { LwwMap } from './protocol/types/lww-map.ts'
 import { LwwState } from './protocol/types/lww-state.ts'
 import { OrSet } from './protocol/types/or-set.ts'
-import { virtualNetwork } from '../../testing/index.ts'
 
 type Pair = [HearsayNode, HearsayNode]
 type Trio = [HearsayNode, HearsayNode, HearsayNode]

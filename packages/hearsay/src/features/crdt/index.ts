@@ -1,7 +1,7 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
-import type { Crdt, CrdtState } from './protocol/types/crdt.ts'
 import { CrdtRegistry } from './crdt-registry.ts'
+import type { Crdt, CrdtState } from './protocol/types/crdt.ts'
 import type { CrdtOptions, DurableCrdtOptions, ReplicatedValue } from './replicated-value.ts'
 
 export { type CrdtOptions, type DurableCrdtOptions, ReplicatedValue } from './replicated-value.ts'

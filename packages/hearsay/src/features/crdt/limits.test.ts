@@ -1,7 +1,9 @@
+import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it, vi } from 'vitest'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { YjsDocument } from '../../adapters/yjs/index.ts'
-import type { HearsayNode, NodeWarning } from '../../index.ts'
+import type { HearsayNode } from '../../index.ts'
+import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import { DotStore } from './protocol/types/dot-store.ts'
 import { LwwMap } from './protocol/types/lww-map.ts'
 import { LwwRegister } from './protocol/types/lww-register.ts'
@@ -9,7 +11,6 @@ import { MvRegister } from './protocol/types/mv-register.ts'
 import { OrMap } from './protocol/types/or-map.ts'
 import { OrSet } from './protocol/types/or-set.ts'
 import { TopK } from './protocol/types/top-k.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 
 type Pair = [HearsayNode, HearsayNode]
 

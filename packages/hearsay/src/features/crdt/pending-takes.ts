@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { Host } from '../../host/host.ts'
 import type { EscrowResult } from './protocol/types/escrow.ts'
 

@@ -1,11 +1,12 @@
+import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
-import type { HearsayNode, NodeWarning } from '../../index.ts'
+import type { HearsayNode } from '../../index.ts'
+import { virtualNetwork } from '../../testing/index.ts'
 import { BoundedCounter } from './protocol/types/bounded-counter.ts'
 import { GCounter } from './protocol/types/g-counter.ts'
 import { LwwRegister } from './protocol/types/lww-register.ts'
 import { OrSet } from './protocol/types/or-set.ts'
-import { virtualNetwork } from '../../testing/index.ts'
 
 type Pair = [HearsayNode, HearsayNode]
 

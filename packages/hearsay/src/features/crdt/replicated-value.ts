@@ -1,15 +1,14 @@
 import { EventEmitter } from 'events'
-import { HearsayError } from '../../base/errors.ts'
+import { checkDelay, checkOptionTypes, checkSignalOption, HearsayError } from 'hearsay-common'
+import { safely } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
 import { checkLeaveOptions, type LeaveOptions, type LeaveResult, type UnconfirmedState } from '../../node/leave.ts'
-import { checkDelay, checkOptionTypes, checkSignalOption } from '../../node/option-types.ts'
-import { safely } from '../../node/safely.ts'
-import type { BoundedCounter } from './protocol/types/bounded-counter.ts'
-import { Escrow, type EscrowResult } from './protocol/types/escrow.ts'
-import type { Stock } from './protocol/types/stock.ts'
 import { Iterators } from '../../plugin-api/iterators.ts'
 import { PendingOperations } from '../../plugin-api/pending-operations.ts'
 import { PendingTakes } from './pending-takes.ts'
+import type { BoundedCounter } from './protocol/types/bounded-counter.ts'
+import { Escrow, type EscrowResult } from './protocol/types/escrow.ts'
+import type { Stock } from './protocol/types/stock.ts'
 
 const DEFAULT_TAKE_TIMEOUT_MS = 10_000
 

@@ -1,9 +1,12 @@
+import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { crdtForger, type Target } from '../../../../../test/simulation/byzantine/crdt.ts'
 import { YjsDocument } from '../../adapters/yjs/index.ts'
 import { crc32 } from '../../codec/index.ts'
-import type { HearsayNode, NodeWarning } from '../../index.ts'
+import { compareValues } from '../../codec/plain-value.ts'
+import type { HearsayNode } from '../../index.ts'
 import { CausalContext } from '../../replication/clocks/causal-context.ts'
+import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import { BoundedCounter } from './protocol/types/bounded-counter.ts'
 import { CounterTable } from './protocol/types/counter-table.ts'
 import { type Crdt, type CrdtState, encodeState } from './protocol/types/crdt.ts'
@@ -18,8 +21,6 @@ import { PnCounter } from './protocol/types/pn-counter.ts'
 import { Stock } from './protocol/types/stock.ts'
 import { TopKState } from './protocol/types/top-k-state.ts'
 import { TopK } from './protocol/types/top-k.ts'
-import { compareValues } from '../../base/encoding/plain-value.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 
 const DURABLE = { durable: '/data/x' }
 

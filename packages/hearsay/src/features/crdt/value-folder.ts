@@ -1,18 +1,14 @@
-import { badOption, errorMessage, HearsayError } from '../../base/errors.ts'
+import { badOption, ByteReader, ByteWriter, DecodeError, errorMessage, HearsayError, type Steps } from 'hearsay-common'
 import { crc32 } from '../../codec/index.ts'
 import type { StorageWrite } from '../../core/record-storage.ts'
-import type { Steps } from '../../core/steps.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { PluginContext } from '../../node/plugin.ts'
-import { type Crdt, type CrdtState, decodeState, encodeState } from './protocol/types/crdt.ts'
-import { ByteReader } from '../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../base/encoding/byte-writer.ts'
-import { DecodeError } from '../../base/encoding/decode-error.ts'
+import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
+import { runInTurns } from '../../plugin-api/turn.ts'
 import { PieceSet } from './protocol/piece-set.ts'
 import { encodePieces, PieceError, verifyPieces } from './protocol/pieces.ts'
 import type { ValueJournal } from './protocol/ports.ts'
-import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
-import { runInTurns } from '../../plugin-api/turn.ts'
+import { type Crdt, type CrdtState, decodeState, encodeState } from './protocol/types/crdt.ts'
 
 /** The version of the format that docs/reference/wire.md describes. */
 const FORMAT_VERSION = 1

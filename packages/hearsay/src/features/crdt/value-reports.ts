@@ -1,10 +1,9 @@
-import { HearsayError, type NodeWarning } from '../../base/errors.ts'
-import { escapeForTerminal } from '../../base/escape-for-terminal.ts'
+import { escapeForTerminal, HearsayError, type NodeWarning } from 'hearsay-common'
 import type { UnconfirmedState } from '../../node/leave.ts'
+import type { Finding } from '../../transport/ports.ts'
+import type { HandoverFailure, ValueProblem } from './protocol/events.ts'
 import type { RightsHolder } from './protocol/types/escrow.ts'
 import { ownerOf } from './protocol/types/ownership.ts'
-import type { HandoverFailure, ValueProblem } from './protocol/events.ts'
-import type { Finding } from '../../transport/ports.ts'
 
 /** Maximum number of replicas listed in a finding. */
 const MAX_LISTED_REPLICAS = 10

@@ -1,7 +1,6 @@
-import { encodeUtf8 } from '../../base/utf8.ts'
+import { checkNoOptions, encodeUtf8 } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { Plugin } from '../../node/plugin.ts'
-import { checkNoOptions } from '../../plugin-api/validation.ts'
 import { confirmers, MAX_VALIDATION_MS } from '../topics/index.ts'
 import { Polls, type Question } from './polls.ts'
 import { CONFIRM_PROTOCOL, CONFIRM_TAGS, type ConfirmMessage, digestOf } from './protocol.ts'

@@ -1,5 +1,4 @@
-import { plural } from '../../base/plural.ts'
-import { sampleItems } from '../../base/rng.ts'
+import { plural, sampleItems } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { Peers } from '../../core/ports.ts'
 import { type Context, memberOf } from '../../plugin-api/context.ts'

@@ -1,4 +1,4 @@
-import { sha256 } from '../../base/sha256.ts'
+import { sha256 } from '../../core/sha256.ts'
 import type { PeerId } from '../../core/env.ts'
 import { type Field, HASH, list, optional, record, TEXT } from '../../core/fields.ts'
 import type { Protocol } from '../../core/protocol.ts'

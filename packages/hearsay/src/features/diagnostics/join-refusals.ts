@@ -1,6 +1,6 @@
-import { BoundedMap } from '../../base/bounded-map.ts'
-import type { PluginContext } from '../../node/plugin.ts'
+import { BoundedMap } from 'hearsay-common'
 import type { PeerTableEvent } from '../../membership/swim/detection-events.ts'
+import type { PluginContext } from '../../node/plugin.ts'
 
 const MAX_MEMBERS = 64
 /** A peer merges this node's table after it has responded with its own. This is how long that may take. */

@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../base/bounded-map.ts'
+import { BoundedMap } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { ProbedEvent } from '../../core/ports.ts'
 import type { DetectionEvent } from '../../membership/swim/detection-events.ts'

@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
+import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
 import type { BaseNode } from '../../node/base-node.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { VERSION } from '../../node/version.ts'

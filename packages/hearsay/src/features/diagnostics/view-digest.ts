@@ -1,9 +1,8 @@
-import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
-import { toHex } from '../../base/hex.ts'
-import { sha256 } from '../../base/sha256.ts'
-import { encodeUtf8 } from '../../base/utf8.ts'
+import { encodeUtf8, toHex } from 'hearsay-common'
 import { crc32 } from '../../codec/index.ts'
+import { sha256 } from '../../core/sha256.ts'
 import type { Member, MemberStatus } from '../../node/api.ts'
+import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
 
 /** The number of groups that members are hashed into, so that only differing groups need to be transferred. */
 export const GROUPS = 32

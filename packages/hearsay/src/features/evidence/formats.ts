@@ -1,9 +1,9 @@
 import { concatBytes, hexToBytes } from '@noble/hashes/utils.js'
-import { toHex } from '../../base/hex.ts'
+import { toHex } from 'hearsay-common'
 import { type HostCrypto, SIGNATURE_BYTES, SIGNING_KEY_BYTES } from '../../host/host.ts'
 import { formatPublicKey, operatorMessage, parsePrivateKey, parsePublicKey } from '../../node/identity.ts'
-import { encodeStatements, type Proof } from './protocol/proof.ts'
 import type { EquivocationProof, Revocation } from './api.ts'
+import { encodeStatements, type Proof } from './protocol/proof.ts'
 
 /** The prefixes of the text forms. */
 export const PREFIXES = { proof: 'hs-proof-', revocation: 'hs-revocation-' } as const

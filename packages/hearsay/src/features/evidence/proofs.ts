@@ -1,10 +1,10 @@
-import { BoundedMap } from '../../base/bounded-map.ts'
+import { BoundedMap } from 'hearsay-common'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { Trust } from '../../node/trust.ts'
-import { describeSigner, encodeStatements, idOf, type Proof } from './protocol/proof.ts'
 import { type Reputation, reputation } from '../reputation/index.ts'
 import type { EquivocationProof, EvidenceEvent } from './api.ts'
 import { describeProof } from './formats.ts'
+import { describeSigner, encodeStatements, idOf, type Proof } from './protocol/proof.ts'
 
 const MAX_OFFENDERS = 4096
 /** The number of offenses that are remembered per offender, so that their proofs count only once. */

@@ -1,6 +1,5 @@
-import { checkString, errorMessage, HearsayError } from '../../base/errors.ts'
+import { checkOptionTypes, checkString, errorMessage, HearsayError } from 'hearsay-common'
 import { formatPublicKey } from '../../node/identity.ts'
-import { checkOptionTypes } from '../../node/option-types.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { Trust } from '../../node/trust.ts'
 import { fileWriter, readJson, writeSecretJson } from '../../plugin-api/json-file.ts'

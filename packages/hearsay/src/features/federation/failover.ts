@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { Host } from '../../host/host.ts'
 import { type Catalog, selectInstances, type ServiceInstance } from '../catalog/index.ts'
 import type { FederatedInstances, FederatedQuery } from './api.ts'

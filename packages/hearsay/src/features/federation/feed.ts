@@ -1,6 +1,6 @@
-import { sameBytes } from '../../base/bytes.ts'
+import { sameBytes } from 'hearsay-common'
+import { Waiters } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
-import { Waiters } from '../../plugin-api/waiters.ts'
 import type { CatalogNode, CatalogView, ServiceInstance } from '../catalog/index.ts'
 import { type Chunk, type Cursor, ENTRY, type Entry, MAX_CHUNK_ENTRIES, type Scope } from './wire.ts'
 

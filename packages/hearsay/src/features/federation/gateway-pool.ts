@@ -1,5 +1,4 @@
-import { errorMessage, HearsayError, type HearsayErrorCode } from '../../base/errors.ts'
-import { hashText } from '../../base/text-hash.ts'
+import { errorMessage, hashText, HearsayError, type HearsayErrorCode } from 'hearsay-common'
 import type { Host } from '../../host/host.ts'
 import { RemoteError, type RpcApi } from '../rpc/index.ts'
 import { METHODS } from './wire.ts'

@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { Context } from '../../plugin-api/context.ts'
 import type { Finding } from '../../transport/ports.ts'
 import type { Catalog, CatalogView } from '../catalog/index.ts'

@@ -1,11 +1,7 @@
-import { badOption, HearsayError } from '../../base/errors.ts'
-import { BoundedStream } from '../../node/bounded-stream.ts'
-import { checkSignalOption } from '../../node/option-types.ts'
+import { badOption, checkName, checkSignalOption, checkText, HearsayError, payloadBytes } from 'hearsay-common'
+import { BoundedStream, Waiters } from 'hearsay-common/io'
 import type { Plugin } from '../../node/plugin.ts'
 import type { Context } from '../../plugin-api/context.ts'
-import { payloadBytes } from '../../plugin-api/payload.ts'
-import { checkName, checkText } from '../../plugin-api/validation.ts'
-import { Waiters } from '../../plugin-api/waiters.ts'
 import { type Catalog, catalog as catalogPlugin, type ServiceInstance } from '../catalog/index.ts'
 import { RemoteError, rpc } from '../rpc/index.ts'
 import type {

@@ -1,6 +1,6 @@
-import { errorMessage, HearsayError } from '../../base/errors.ts'
+import { errorMessage, HearsayError } from 'hearsay-common'
+import { Waiters } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
-import { Waiters } from '../../plugin-api/waiters.ts'
 import { CatalogTable, type Service } from '../catalog/index.ts'
 import type { DatacenterState } from './api.ts'
 import type { GatewayPool } from './gateway-pool.ts'

@@ -1,6 +1,4 @@
-import { badOption, checkString } from '../../base/errors.ts'
-import { checkDelay, checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
-import { checkText } from '../../plugin-api/validation.ts'
+import { badOption, checkDelay, checkOptionTypes, checkString, checkText, type OptionTypes } from 'hearsay-common'
 import { DATACENTER_NAME } from '../catalog/index.ts'
 import type { FederatedQuery, FederationCallOptions, FederationOptions } from './api.ts'
 import type { Timing } from './mirror.ts'

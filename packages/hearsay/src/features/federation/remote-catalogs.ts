@@ -1,5 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
-import { KeyedListeners } from '../../base/keyed-listeners.ts'
+import { HearsayError, KeyedListeners } from 'hearsay-common'
 import type { Context } from '../../plugin-api/context.ts'
 import type { Catalog } from '../catalog/index.ts'
 import type { RpcApi } from '../rpc/index.ts'

@@ -1,7 +1,4 @@
-import { parseAddress } from '../../base/address.ts'
-import { BoundedMap } from '../../base/bounded-map.ts'
-import { HearsayError } from '../../base/errors.ts'
-import { parseIp } from '../../base/ip.ts'
+import { BoundedMap, HearsayError, parseAddress, parseIp } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { Member } from '../../node/api.ts'
 import type { Context } from '../../plugin-api/context.ts'

@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { Member } from '../../node/api.ts'
 import { DATACENTER_NAME } from '../catalog/index.ts'
 import type { WanNode } from './api.ts'

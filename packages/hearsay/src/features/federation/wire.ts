@@ -1,5 +1,4 @@
-import { ByteWriter } from '../../base/encoding/byte-writer.ts'
-import { VarintReader } from '../../base/varint.ts'
+import { ByteWriter, VarintReader } from 'hearsay-common'
 import { type Addresses, BYTES, type Field, FLAG, list, optional, record, TEXT, UINT } from '../../core/fields.ts'
 import { NODE_DESCRIPTION, type NodeDescription, SERVICE, type Service } from '../catalog/index.ts'
 import type { Datacenter, DatacenterState } from './api.ts'

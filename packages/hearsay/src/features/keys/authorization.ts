@@ -1,11 +1,10 @@
-import { badOption, HearsayError } from '../../base/errors.ts'
-import { encodeUtf8 } from '../../base/utf8.ts'
+import { badOption, encodeUtf8, HearsayError } from 'hearsay-common'
 import type { HostCrypto } from '../../host/host.ts'
 import { signAsOperator } from '../../node/identity.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { Trust } from '../../node/trust.ts'
-import { type KeyInput, parseKey } from '../../transport/keyring.ts'
 import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
+import { type KeyInput, parseKey } from '../../transport/keyring.ts'
 import type { KeyChange, KeyChangeOptions } from './key-api.ts'
 import { hashKey } from './keyring-file.ts'
 

@@ -1,5 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
-import { decodeUtf8 } from '../../base/utf8.ts'
+import { decodeUtf8, HearsayError } from 'hearsay-common'
 import type { PluginContext } from '../../node/plugin.ts'
 import { rpc } from '../rpc/index.ts'
 import type { KeyDeprecation } from './key-deprecation.ts'

@@ -1,14 +1,14 @@
-import { toBase64 } from '../../plugin-api/base64.ts'
+import { HearsayError } from 'hearsay-common'
 import type { KeyResponse } from '../../codec/index.ts'
-import { HearsayError } from '../../base/errors.ts'
-import { fingerprint } from '../../transport/keyring.ts'
 import type { PluginContext } from '../../node/plugin.ts'
+import { toBase64 } from '../../plugin-api/base64.ts'
+import { fingerprint } from '../../transport/keyring.ts'
 import { DEFAULT_KEEP_MS, findGrant } from './authorization.ts'
 import type { RetiringKeys } from './key-api.ts'
-import type { KeyOperation } from './key-query-handlers.ts'
-import type { KeyringManager } from './keyring-manager.ts'
 import { responseError, isLive, type KeyQueryClient } from './key-query-client.ts'
+import type { KeyOperation } from './key-query-handlers.ts'
 import { readRetiring, writeRetiring } from './keyring-file.ts'
+import type { KeyringManager } from './keyring-manager.ts'
 
 /**
  * The poll interval for returning members, in milliseconds. It is short because a returning member cannot decrypt

@@ -1,6 +1,5 @@
-import { HearsayError } from '../../base/errors.ts'
-import { utf8Length } from '../../base/utf8.ts'
-import { decodeKeyResponse, encodeKeyRequest, type KeyResponse, WireError } from '../../codec/index.ts'
+import { HearsayError, utf8Length, WireError } from 'hearsay-common'
+import { decodeKeyResponse, encodeKeyRequest, type KeyResponse } from '../../codec/index.ts'
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import type { PluginContext } from '../../node/plugin.ts'

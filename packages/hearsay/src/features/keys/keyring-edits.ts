@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import { fingerprint, hasKey } from '../../transport/keyring.ts'
 
 /** The keyring size is limited because a packet encrypted with an unknown key is tried against every key. */

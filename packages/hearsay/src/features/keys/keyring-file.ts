@@ -1,11 +1,9 @@
+import { HearsayError, toHex } from 'hearsay-common'
+import { fileError, type FileSystem } from 'hearsay-common/io'
+import { sha256 } from '../../core/sha256.ts'
 import { toBase64 } from '../../plugin-api/base64.ts'
-import { HearsayError } from '../../base/errors.ts'
-import { toHex } from '../../base/hex.ts'
-import { sha256 } from '../../base/sha256.ts'
-import { hasKey, parseKey } from '../../transport/keyring.ts'
-import { fileError } from '../../host/file-error.ts'
-import type { FileSystem } from '../../host/file-system.ts'
 import { type FileWriter, readJson, writeSecretJson } from '../../plugin-api/json-file.ts'
+import { hasKey, parseKey } from '../../transport/keyring.ts'
 import type { RetiringKeys } from './key-api.ts'
 
 /** Enough for a thousand keys, while a wrong path cannot exhaust memory. */

@@ -1,7 +1,7 @@
-import { badOption, HearsayError } from '../../base/errors.ts'
+import { badOption, HearsayError } from 'hearsay-common'
 import type { PluginContext } from '../../node/plugin.ts'
-import { hasKey, type Keyring } from '../../transport/keyring.ts'
 import { type FileWriter, fileWriter, writeSecretJson } from '../../plugin-api/json-file.ts'
+import { hasKey, type Keyring } from '../../transport/keyring.ts'
 import type { KeyringEdit } from './keyring-edits.ts'
 import { hashKey, type KeyHistory, readKeyHistory, readKeyringFile, writeKeyringFile } from './keyring-file.ts'
 

@@ -1,14 +1,14 @@
+import { decodeUtf8 } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { decodeUtf8 } from '../../base/utf8.ts'
 import { decodeKeyResponse, encodeKeyRequest } from '../../codec/index.ts'
+import type { HearsayNode } from '../../index.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
-import type { HearsayNode } from '../../index.ts'
 import { fingerprint } from '../../transport/keyring.ts'
 import { queryEngine } from '../serf/query-engine.ts'
+import type { RotateOptions, RotationStep } from './key-api.ts'
 import { KEY_QUERIES } from './key-query-handlers.ts'
 import { MAX_KEYS } from './keyring-edits.ts'
-import type { RotateOptions, RotationStep } from './key-api.ts'
 
 const [OLD, NEW] = [1, 2].map((byte) => Buffer.alloc(32, byte)) as [Buffer, Buffer]
 const [old, fresh] = [OLD, NEW].map(fingerprint) as [string, string]

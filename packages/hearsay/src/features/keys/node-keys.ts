@@ -1,10 +1,10 @@
-import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
-import { checkOptionTypes } from '../../node/option-types.ts'
+import { badOption, checkOptionTypes, HearsayError } from 'hearsay-common'
 import type { KeyResponse } from '../../codec/index.ts'
-import { badOption, HearsayError } from '../../base/errors.ts'
-import { fingerprint, hasKey, type KeyInput, parseKey } from '../../transport/keyring.ts'
 import type { PluginContext } from '../../node/plugin.ts'
+import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
+import { fingerprint, hasKey, type KeyInput, parseKey } from '../../transport/keyring.ts'
 import { authorize, CHANGE_OPTION_TYPES, FINGERPRINT } from './authorization.ts'
+import { handOverDeprecation } from './deprecation-handover.ts'
 import type {
   KeyChangeOptions,
   KeyOptions,
@@ -14,11 +14,10 @@ import type {
   RotateOptions,
   RotationStep,
 } from './key-api.ts'
-import type { KeyringManager } from './keyring-manager.ts'
-import { type KeyResponses, type KeySender, KeyQueryClient } from './key-query-client.ts'
 import { KeyDeprecation } from './key-deprecation.ts'
-import { handOverDeprecation } from './deprecation-handover.ts'
+import { type KeyResponses, type KeySender, KeyQueryClient } from './key-query-client.ts'
 import { trackKeyUsage } from './key-usage.ts'
+import type { KeyringManager } from './keyring-manager.ts'
 import { errorsByMember, rotate } from './rotate.ts'
 
 /**

@@ -1,11 +1,11 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { PluginContext } from '../../node/plugin.ts'
 import { fingerprint, parseKey } from '../../transport/keyring.ts'
 import { authorize, DEFAULT_KEEP_MS } from './authorization.ts'
 import type { RotateOptions, RotationStep } from './key-api.ts'
-import type { KeyringManager } from './keyring-manager.ts'
-import { type KeyResponses, responseError, isLive, type KeyQueryClient } from './key-query-client.ts'
 import type { KeyDeprecation } from './key-deprecation.ts'
+import { type KeyResponses, responseError, isLive, type KeyQueryClient } from './key-query-client.ts'
+import type { KeyringManager } from './keyring-manager.ts'
 
 const KEY_BYTES = 32
 const QUARANTINED = 'is separated from this node by a quarantine (end the quarantine, or revoke the member)'

@@ -1,4 +1,4 @@
-import { sha256 } from '../../base/sha256.ts'
+import { sha256 } from '../../core/sha256.ts'
 import type { Host } from '../../host/host.ts'
 import { CHUNK_BYTES, HASH_BYTES } from './protocol/manifest.ts'
 import type { Content } from './content.ts'

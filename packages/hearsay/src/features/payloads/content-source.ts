@@ -1,11 +1,11 @@
-import type { HearsayError } from '../../base/errors.ts'
+import type { HearsayError } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
+import { withChunkBuffer } from './chunk-buffers.ts'
+import type { Content } from './content.ts'
 import type { Bulk } from './protocol/bulk.ts'
 import type { BulkEvent } from './protocol/events.ts'
 import type { PartSource } from './protocol/part-store.ts'
-import { withChunkBuffer } from './chunk-buffers.ts'
-import type { Content } from './content.ts'
 
 /** The parts of a node that a transfer uses. */
 export interface TransferContext extends Pick<PluginContext, 'host' | 'run'> {

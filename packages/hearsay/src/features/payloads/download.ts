@@ -1,10 +1,10 @@
 import { hexToBytes } from '@noble/hashes/utils.js'
-import type { Manifest } from './protocol/manifest.ts'
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { Operation } from '../../plugin-api/pending-operations.ts'
-import type { Content } from './content.ts'
 import type { OnContentError, TransferContext } from './content-source.ts'
+import type { Content } from './content.ts'
 import type { FetchOptions } from './payload-api.ts'
+import type { Manifest } from './protocol/manifest.ts'
 import { TargetFile } from './target-file.ts'
 import { type OnBytes, TargetStore } from './target-store.ts'
 

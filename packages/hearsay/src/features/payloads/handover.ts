@@ -1,10 +1,9 @@
-import { badOption } from '../../base/errors.ts'
-import { decodeUtf8 } from '../../base/utf8.ts'
-import { forkSignal } from '../../node/fork-signal.ts'
+import { badOption, decodeUtf8 } from 'hearsay-common'
+import { forkSignal } from 'hearsay-common/io'
 import type { Drain } from '../../node/leave.ts'
-import { rpc, type RpcApi } from '../rpc/index.ts'
 import { type Context, warnOfCallback } from '../../plugin-api/context.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'
+import { rpc, type RpcApi } from '../rpc/index.ts'
 import type { LocalPayload, LocalPayloads } from './local-payloads.ts'
 import { isPayloadId, MAX_PAYLOADS, type PayloadOfferHandler } from './payload-api.ts'
 

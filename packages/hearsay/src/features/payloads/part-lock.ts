@@ -1,7 +1,5 @@
-import { HearsayError } from '../../base/errors.ts'
-import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
-import { fileError } from '../../host/file-error.ts'
-import type { FileHandle, FileStatus } from '../../host/file-system.ts'
+import { decodeUtf8, encodeUtf8, HearsayError } from 'hearsay-common'
+import { fileError, type FileHandle, type FileStatus } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
 import type { Operation } from '../../plugin-api/pending-operations.ts'
 

@@ -1,8 +1,7 @@
-import { HearsayError } from '../../base/errors.ts'
-import { assertRegularFile, fileError } from '../../host/file-error.ts'
-import type { FileHandle, FileSystem } from '../../host/file-system.ts'
-import { CHUNK_BYTES } from './protocol/manifest.ts'
+import { HearsayError } from 'hearsay-common'
+import { assertRegularFile, fileError, type FileHandle, type FileSystem } from 'hearsay-common/io'
 import type { Content } from './content.ts'
+import { CHUNK_BYTES } from './protocol/manifest.ts'
 
 /** Payload content in a file, either complete or still being written. */
 export class PayloadFile implements Content {

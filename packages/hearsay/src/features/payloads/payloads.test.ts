@@ -1,6 +1,7 @@
+import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
+import type { HearsayNode } from '../../index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
-import type { HearsayNode, NodeWarning } from '../../index.ts'
 import type { PayloadProgress } from './payload-api.ts'
 
 const CHUNK = 65_536

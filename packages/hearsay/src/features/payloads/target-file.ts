@@ -1,13 +1,12 @@
-import { HearsayError } from '../../base/errors.ts'
-import { fileError } from '../../host/file-error.ts'
-import type { FileStatus } from '../../host/file-system.ts'
+import { HearsayError } from 'hearsay-common'
+import { fileError, type FileStatus } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
-import { HASH_BYTES } from './protocol/manifest.ts'
 import type { Operation } from '../../plugin-api/pending-operations.ts'
 import { hashChunks, matchingChunks } from './chunk-hashes.ts'
 import type { Content } from './content.ts'
 import { PartLock } from './part-lock.ts'
 import { PayloadFile } from './payload-file.ts'
+import { HASH_BYTES } from './protocol/manifest.ts'
 
 /**
  * The destination of a fetch. Data is written to `<path>.part`, which is renamed to `path` once it is complete. Chunks

@@ -1,8 +1,8 @@
-import type { HearsayError } from '../../base/errors.ts'
-import { CHUNK_BYTES } from './protocol/manifest.ts'
-import type { PartStore } from './protocol/part-store.ts'
+import type { HearsayError } from 'hearsay-common'
 import type { Operation } from '../../plugin-api/pending-operations.ts'
 import { ContentSource, type OnContentError, type TransferContext } from './content-source.ts'
+import { CHUNK_BYTES } from './protocol/manifest.ts'
+import type { PartStore } from './protocol/part-store.ts'
 import type { TargetFile } from './target-file.ts'
 
 /** Progress callback: the bytes verified locally, and how many of them were downloaded during this call. */

@@ -1,7 +1,7 @@
-import type { Overrides } from '../../base/overrides.ts'
+import type { Overrides } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
-import { type ReputationOptions, reputationOptions } from './protocol/options.ts'
 import type { ReputationEvent, ReputationStats } from './api.ts'
+import { type ReputationOptions, reputationOptions } from './protocol/options.ts'
 import { Reputation } from './reputation.ts'
 
 export type { ReputationOptions } from './protocol/options.ts'

@@ -1,13 +1,11 @@
-import { badOption, checkString, HearsayError } from '../../base/errors.ts'
-import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
+import { badOption, checkDelay, checkOptionTypes, checkString, checkText, HearsayError } from 'hearsay-common'
 import type { PluginContext } from '../../node/plugin.ts'
+import type { Finding } from '../../transport/ports.ts'
+import type { QuarantinedMember, ReportOutcome, ReputationEvent, ReputationReport, ReputationStats } from './api.ts'
 import type { ReputationOptions } from './protocol/options.ts'
 import { QUARANTINE_PROTOCOL, type QuarantineRecord } from './protocol/protocol.ts'
 import { Quarantines } from './protocol/quarantines.ts'
 import { type Score, Scores } from './protocol/scores.ts'
-import type { Finding } from '../../transport/ports.ts'
-import { checkText } from '../../plugin-api/validation.ts'
-import type { QuarantinedMember, ReportOutcome, ReputationEvent, ReputationReport, ReputationStats } from './api.ts'
 
 const MAX_TEXT = 512
 const MAX_EXEMPT = 10_000

@@ -1,7 +1,7 @@
-import { sampleItems } from '../../base/rng.ts'
-import type { Candidate } from './protocol/placement.ts'
+import { sampleItems } from 'hearsay-common'
 import type { RingContext } from './context.ts'
 import type { BalanceSettings } from './options.ts'
+import type { Candidate } from './protocol/placement.ts'
 
 /** The number of random owners that get this node's load in each interval. */
 const FANOUT = 4

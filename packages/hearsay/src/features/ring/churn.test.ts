@@ -1,6 +1,6 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { type Counter, CounterRing, keysOf } from '../../../../../test/support/counter-ring.ts'
-import { Rng } from '../../base/rng.ts'
 import type { Ring, RingOptions } from './api.ts'
 
 describe('ring: churn', () => {

@@ -1,11 +1,9 @@
-import { HearsayError } from '../../base/errors.ts'
-import { decodeUtf8 } from '../../base/utf8.ts'
-import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
-import { shardOf } from './protocol/placement.ts'
+import { checkDelay, checkOptionTypes, decodeUtf8, HearsayError } from 'hearsay-common'
+import type { Waiters } from 'hearsay-common/io'
 import type { RingRequestOptions } from './api.ts'
 import type { RingContext } from './context.ts'
 import { checkCount } from './options.ts'
-import type { Waiters } from '../../plugin-api/waiters.ts'
+import { shardOf } from './protocol/placement.ts'
 import { checkKey, decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
 
 /** The default timeout of every wait, as for `node.request()`. */

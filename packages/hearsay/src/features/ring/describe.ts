@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import { decodeStructured } from '../../plugin-api/structured-codec.ts'

@@ -1,11 +1,9 @@
-import { sameBytes } from '../../base/bytes.ts'
-import { errorMessage } from '../../base/errors.ts'
-import { shardOf } from './protocol/placement.ts'
-import type { ByteReader } from '../../base/encoding/byte-reader.ts'
+import { type ByteReader, errorMessage, sameBytes } from 'hearsay-common'
 import type { RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
 import { BATCH_WAIT_MS, isThenable, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
 import type { Holds } from './holds.ts'
+import { shardOf } from './protocol/placement.ts'
 import { decode, encode } from './wire.ts'
 
 /** Installs the states that previous owners send, and acknowledges only those that are installed. */

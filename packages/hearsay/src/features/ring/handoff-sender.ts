@@ -1,10 +1,10 @@
-import { errorMessage, HearsayError } from '../../base/errors.ts'
-import { shardOf } from './protocol/placement.ts'
+import { errorMessage, HearsayError } from 'hearsay-common'
 import type { RingState } from './api.ts'
 import type { RingContext } from './context.ts'
 import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
 import type { Hold, Holds } from './holds.ts'
 import { Loans } from './loans.ts'
+import { shardOf } from './protocol/placement.ts'
 import { checkWellFormed, encode, METHODS, writerFor } from './wire.ts'
 
 const MAX_BATCH_BYTES = 1024 * 1024

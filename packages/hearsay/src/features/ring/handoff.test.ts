@@ -1,7 +1,7 @@
 import { once } from 'node:events'
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { type Counter, CounterRing, keyOwnedBy, keysOf } from '../../../../../test/support/counter-ring.ts'
-import { Rng } from '../../base/rng.ts'
 import type { RingState } from './api.ts'
 
 const never = (): Promise<never> => new Promise(() => {})

@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { Host } from '../../host/host.ts'
 
 /** The maximum number of keys in one batch, and so of concurrent hook calls per member. */

@@ -1,4 +1,4 @@
-import type { HearsayError } from '../../base/errors.ts'
+import type { HearsayError } from 'hearsay-common'
 
 /** One piece of work on a key. The key does not move until the hold is released or evicted. */
 export interface Hold {

@@ -1,13 +1,18 @@
 import { EventEmitter } from 'events'
-import type { ByteReader } from '../../base/encoding/byte-reader.ts'
-import { badOption, checkString, errorMessage, HearsayError } from '../../base/errors.ts'
+import {
+  badOption,
+  type ByteReader,
+  checkDelay,
+  checkOptionTypes,
+  checkString,
+  errorMessage,
+  HearsayError,
+} from 'hearsay-common'
+import { safely, Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import { DEFAULT_LEAVE_TIMEOUT_MS } from '../../node/leave.ts'
-import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
-import { safely } from '../../node/safely.ts'
-import { Waiters, type WaitOptions } from '../../plugin-api/waiters.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 import type { KeyHold, Ring, RingEvents, RingMember, RingRequestOptions, RingStats } from './api.ts'
 import { Balancer } from './balancer.ts'

@@ -1,9 +1,7 @@
-import { badOption } from '../../base/errors.ts'
-import { type Numbers, resolveNumericOptions } from '../../base/numeric-options.ts'
-import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
-import { MAX_WEIGHT } from './protocol/protocol.ts'
+import { badOption, checkDelay, checkOptionTypes, type Numbers, resolveNumericOptions } from 'hearsay-common'
 import { type Codec, resolveCodec } from '../../plugin-api/codec.ts'
 import type { BalanceOptions, RingOptions } from './api.ts'
+import { MAX_WEIGHT } from './protocol/protocol.ts'
 
 /** The `balance` option with its defaults. */
 export type BalanceSettings = Numbers<Required<BalanceOptions>>

@@ -1,6 +1,4 @@
-import { badOption, checkString, HearsayError } from '../../base/errors.ts'
-import { hasLoneSurrogate, utf8Length } from '../../base/utf8.ts'
-import { ByteWriter } from '../../base/encoding/byte-writer.ts'
+import { badOption, ByteWriter, checkString, hasLoneSurrogate, HearsayError, utf8Length } from 'hearsay-common'
 import { type Codec, encodeValue } from '../../plugin-api/codec.ts'
 
 const MAX_KEY_BYTES = 1024

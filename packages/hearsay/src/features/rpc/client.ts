@@ -1,7 +1,6 @@
-import { HearsayError } from '../../base/errors.ts'
+import { checkDelay, checkOptionTypes, HearsayError } from 'hearsay-common'
 import type { PeerId, TimerId } from '../../core/env.ts'
 import type { ProtocolStatus } from '../../node/api.ts'
-import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import { RemoteError, type RequestOptions } from './api.ts'
 import type { Outbox } from './outbox.ts'

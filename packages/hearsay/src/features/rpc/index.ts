@@ -1,5 +1,4 @@
-import { badOption } from '../../base/errors.ts'
-import { utf8Length } from '../../base/utf8.ts'
+import { badOption, utf8Length } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'

@@ -1,6 +1,6 @@
+import { decodeUtf8, HearsayError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { decodeUtf8 } from '../../base/utf8.ts'
-import { type HearsayNode, HearsayError } from '../../index.ts'
+import type { HearsayNode } from '../../index.ts'
 import { type VirtualNetwork, type VirtualNetworkOptions, virtualNetwork } from '../../testing/index.ts'
 import { WINDOW_BYTES } from '../../transport/frames.ts'
 import { RemoteError } from './index.ts'

@@ -1,7 +1,5 @@
-import { isUint8Array } from '../../base/bytes.ts'
-import { badOption, HearsayError } from '../../base/errors.ts'
+import { badOption, HearsayError, isUint8Array, payloadBytes } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
-import { payloadBytes } from '../../plugin-api/payload.ts'
 import type { RequestContext, RequestHandler } from './api.ts'
 import type { Outbox } from './outbox.ts'
 import { MAX_PAYLOAD_BYTES, type REFUSALS, RPC_TAGS, type RpcMessage } from './protocol.ts'

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest'
 import { MemberDirectory } from '../../node/directory.ts'
 import { forger } from '../../../../../test/support/forger.ts'
-import { maxLamportTime, MAX_TIME_STEP } from '../../base/lamport-clock.ts'
+import { maxLamportTime, MAX_TIME_STEP } from '../../core/lamport-clock.ts'
 import { encodeTags } from '../../codec/index.ts'
 import type { HearsayNode } from '../../index.ts'
 import { SERF_TAGS } from '../../membership/serf/messages.ts'

@@ -1,6 +1,7 @@
+import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
+import type { HearsayNode, Member } from '../../index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
-import type { HearsayNode, Member, NodeWarning } from '../../index.ts'
 
 /** Starts four members, one named "twin", and then joins a second node with that name. */
 async function withTwin(options: { serf?: { closeOnNameConflict: boolean } } = {}): Promise<{

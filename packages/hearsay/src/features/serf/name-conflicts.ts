@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
+import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
 import { decodeNameHolder, encodeNameHolder } from '../../codec/index.ts'
 import type { Address } from '../../core/address-book.ts'
 import type { PeerId } from '../../core/env.ts'

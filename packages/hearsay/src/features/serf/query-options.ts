@@ -1,7 +1,6 @@
+import { badOption, checkOptionTypes, checkString, HearsayError, type OptionTypes } from 'hearsay-common'
 import type { QueryFilter, TagFilter } from '../../membership/serf/messages.ts'
 import { MAX_QUERY_TIMEOUT_MS } from '../../membership/serf/queries.ts'
-import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
-import { badOption, checkString, HearsayError } from '../../base/errors.ts'
 import type { QueryOptions } from './query-api.ts'
 import { assertWithinStepLimit, matchesExpression } from './tag-expression.ts'
 

@@ -1,6 +1,5 @@
-import { copyPayload } from '../../plugin-api/payload.ts'
+import { copyPayload, HearsayError } from 'hearsay-common'
 import type { Query } from '../../membership/serf/messages.ts'
-import { HearsayError } from '../../base/errors.ts'
 
 /** The node functions that a {@link ReceivedQuery} needs. */
 export interface Responder {

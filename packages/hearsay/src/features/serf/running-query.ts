@@ -1,4 +1,4 @@
-import { BoundedStream } from '../../node/bounded-stream.ts'
+import { BoundedStream } from 'hearsay-common/io'
 import type { QueryAnswer, QueryOptions, QuerySummary } from './query-api.ts'
 
 /**

@@ -1,5 +1,5 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../base/rng.ts'
 import { FormerMembers } from './former-members.ts'
 
 const ADDRESSES = ['a:1', 'b:1', 'c:1', 'd:1', 'e:1']

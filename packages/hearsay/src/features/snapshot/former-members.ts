@@ -1,4 +1,4 @@
-import { shuffle } from '../../base/rng.ts'
+import { shuffle } from 'hearsay-common'
 
 /** The number of addresses that an isolated node tries at a time. */
 const BATCH_SIZE = 3

@@ -1,4 +1,4 @@
-import { badOption } from '../../base/errors.ts'
+import { badOption } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
 import { Snapshot } from './snapshot.ts'
 

@@ -1,6 +1,5 @@
-import { HearsayError } from '../../base/errors.ts'
-import { assertRegularFile } from '../../host/file-error.ts'
-import type { FileSystem } from '../../host/file-system.ts'
+import { HearsayError } from 'hearsay-common'
+import { assertRegularFile, type FileSystem } from 'hearsay-common/io'
 import { SnapshotState } from './snapshot-state.ts'
 
 /** Enough for half a million members, while a wrong path cannot exhaust memory. */

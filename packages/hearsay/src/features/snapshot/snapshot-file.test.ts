@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { NODE_FILES } from 'hearsay-common/node'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { NODE_FILES } from '../../platform/node-files.ts'
 import { readSnapshot } from './read-snapshot.ts'
 import { SnapshotFile } from './snapshot-file.ts'
 

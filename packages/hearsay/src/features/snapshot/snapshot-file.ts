@@ -1,5 +1,5 @@
-import { encodeUtf8 } from '../../base/utf8.ts'
-import type { FileHandle } from '../../host/file-system.ts'
+import { encodeUtf8 } from 'hearsay-common'
+import type { FileHandle } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
 
 /** The node functions that a {@link SnapshotFile} needs. */

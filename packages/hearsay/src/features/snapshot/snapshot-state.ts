@@ -1,5 +1,5 @@
-import { MAX_WITNESSED_TIME } from '../../base/lamport-clock.ts'
-import { parseAddress } from '../../base/address.ts'
+import { parseAddress } from 'hearsay-common'
+import { MAX_WITNESSED_TIME } from '../../core/lamport-clock.ts'
 
 /** The names of the Lamport clocks in Serf's snapshot format. */
 export const CLOCKS = ['clock', 'event-clock', 'query-clock'] as const

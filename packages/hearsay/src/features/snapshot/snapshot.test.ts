@@ -1,7 +1,7 @@
+import { decodeUtf8 } from 'hearsay-common'
 import { beforeEach, describe, expect, it } from 'vitest'
-import { decodeUtf8 } from '../../base/utf8.ts'
-import { MemoryDisk, type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import type { HearsayNode } from '../../index.ts'
+import { MemoryDisk, type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 
 const path = '/snapshot'
 let disk = new MemoryDisk()

@@ -1,8 +1,7 @@
-import { HearsayError } from '../../base/errors.ts'
-import { readFileChunks, writeFileAtomically } from '../../host/file-chunks.ts'
-import type { FileSystem } from '../../host/file-system.ts'
-import { hasValue } from './protocol/replica/record.ts'
+import { HearsayError } from 'hearsay-common'
+import { type FileSystem, readFileChunks, writeFileAtomically } from 'hearsay-common/io'
 import { BackupDecoder } from './backup-format.ts'
+import { hasValue } from './protocol/replica/record.ts'
 
 /**
  * Writes a backup file atomically. Unless forced, a backup without keys replaces only a file that has none either.

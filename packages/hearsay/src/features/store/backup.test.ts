@@ -1,3 +1,4 @@
+import { ByteWriter } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import type {
   HearsayNode,
@@ -7,9 +8,8 @@ import type {
   RestoreOptions,
   RestoreResult,
 } from '../../index.ts'
-import { withChecksum } from './protocol/replica/checksum.ts'
-import { ByteWriter } from '../../base/encoding/byte-writer.ts'
 import { type MemoryDisk, virtualNetwork } from '../../testing/index.ts'
+import { withChecksum } from './protocol/replica/checksum.ts'
 
 const DAY_MS = 86_400_000
 const NOTHING = { restored: 0, deleted: 0, quarantined: 0, skipped: 0 }

@@ -1,6 +1,6 @@
+import { checkNoOptions } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
 import type { Codec } from '../../plugin-api/codec.ts'
-import { checkNoOptions } from '../../plugin-api/validation.ts'
 import type { ReplicatedStore } from './replicated-store.ts'
 import type { OpenStoreOptions, StoreInfo } from './store-api.ts'
 import { StoreRegistry } from './store-registry.ts'

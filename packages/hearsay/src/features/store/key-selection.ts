@@ -1,5 +1,4 @@
-import { badOption } from '../../base/errors.ts'
-import { checkOptionTypes } from '../../node/option-types.ts'
+import { badOption, checkOptionTypes } from 'hearsay-common'
 import type { KeySelection } from './backup-api.ts'
 
 /** Returns the exact keys of a selection, sorted and distinct, or else its prefix. @throws {HearsayError} `ERR_BAD_OPTION` */

@@ -1,9 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { NodeWarning } from 'hearsay-common'
 import { afterEach, describe, expect, it } from 'vitest'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
-import type { HearsayNode, NodeOptions, NodeWarning } from '../../index.ts'
+import type { HearsayNode, NodeOptions } from '../../index.ts'
 import { createNode } from '../../platform/create-node.ts'
 
 const open: HearsayNode[] = []

@@ -1,6 +1,5 @@
-import { checkString, HearsayError } from '../../base/errors.ts'
+import { checkOptionTypes, checkSignalOption, checkString, HearsayError } from 'hearsay-common'
 import { checkLeaveOptions, DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type LeaveResult } from '../../node/leave.ts'
-import { checkOptionTypes, checkSignalOption } from '../../node/option-types.ts'
 import { awaitReady } from '../../plugin-api/ready.ts'
 import type {
   BackupOptions,

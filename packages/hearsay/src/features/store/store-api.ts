@@ -1,4 +1,4 @@
-import type { Overrides } from '../../base/overrides.ts'
+import type { Overrides } from 'hearsay-common'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { Codec, CodecName } from '../../plugin-api/codec.ts'
 import type { PartitionPolicy } from '../partition/index.ts'

@@ -1,10 +1,9 @@
-import { badOption, HearsayError } from '../../base/errors.ts'
-import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
-import { hasValue } from './protocol/replica/record.ts'
+import { badOption, checkOptionTypes, HearsayError, type OptionTypes } from 'hearsay-common'
 import type { BackupOptions, BackupResult, BackupWriter } from './backup-api.ts'
 import { writeBackupFile } from './backup-file.ts'
 import { BackupEncoder } from './backup-format.ts'
 import type { OpenStore } from './open-store.ts'
+import { hasValue } from './protocol/replica/record.ts'
 
 /** The options that backups and restores share. */
 export const BACKUP_OPTION_TYPES: OptionTypes<Omit<BackupOptions, 'force'>> = {

@@ -1,8 +1,7 @@
-import { errorMessage, HearsayError } from '../../base/errors.ts'
-import { decodeUtf8 } from '../../base/utf8.ts'
+import { decodeUtf8, errorMessage, HearsayError } from 'hearsay-common'
+import { type Codec, encodeValue } from '../../plugin-api/codec.ts'
 import type { StoreEntry } from './protocol/replica/entry.ts'
 import type { ConflictPolicy as ReplicaPolicy } from './protocol/replica/policies.ts'
-import { type Codec, encodeValue } from '../../plugin-api/codec.ts'
 import type { ConflictPolicy, StoredEntry } from './store-api.ts'
 
 /** The result of a merge function that threw. An exception would end the replica's iteration over the other keys. */

@@ -1,6 +1,5 @@
-import { badOption, HearsayError } from '../../base/errors.ts'
+import { badOption, ByteWriter, HearsayError } from 'hearsay-common'
 import type { RecordStorage } from '../../core/record-storage.ts'
-import { ByteWriter } from '../../base/encoding/byte-writer.ts'
 import { readChecked, withChecksum } from './protocol/replica/checksum.ts'
 import { METADATA_KEYS } from './protocol/replica/keys.ts'
 

@@ -1,11 +1,8 @@
-import type { NodeWarning } from '../../base/errors.ts'
-import { escapeForTerminal } from '../../base/escape-for-terminal.ts'
-import { formatDurationUnits } from '../../base/format-duration-units.ts'
-import { plural } from '../../base/plural.ts'
+import { escapeForTerminal, formatDurationUnits, type NodeWarning, plural } from 'hearsay-common'
 import type { UnconfirmedState } from '../../node/leave.ts'
-import type { StoreClockSkewEvent, StoreQuarantinedEvent, StoreRejectedEvent } from './protocol/replica/events.ts'
-import type { Finding } from '../../transport/ports.ts'
 import { type Context, nameOf } from '../../plugin-api/context.ts'
+import type { Finding } from '../../transport/ports.ts'
+import type { StoreClockSkewEvent, StoreQuarantinedEvent, StoreRejectedEvent } from './protocol/replica/events.ts'
 
 /** Maximum number of keys listed in a warning. */
 const MAX_LISTED_KEYS = 10

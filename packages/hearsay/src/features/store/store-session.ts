@@ -1,8 +1,8 @@
-import { badOption, checkString } from '../../base/errors.ts'
-import type { CausalSession } from './protocol/replica/session.ts'
+import { badOption, checkString } from 'hearsay-common'
 import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
 import { awaitReady } from '../../plugin-api/ready.ts'
 import type { OpenStore } from './open-store.ts'
+import type { CausalSession } from './protocol/replica/session.ts'
 import type { StoredEntry, StoredWrite, StoredWriteOptions, StoreInput, WriteAckOptions } from './store-api.ts'
 import { validateAckOptions, validateSet, validateWrites } from './validate-options.ts'
 

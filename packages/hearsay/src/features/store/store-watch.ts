@@ -1,4 +1,4 @@
-import { BoundedStream } from '../../node/bounded-stream.ts'
+import { BoundedStream } from 'hearsay-common/io'
 import type { StoredChange } from './store-api.ts'
 
 /** The store services that a {@link StoreWatch} uses. */

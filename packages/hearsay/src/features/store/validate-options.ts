@@ -1,8 +1,14 @@
-import { badOption, checkString, HearsayError } from '../../base/errors.ts'
-import { OptionError } from '../../base/option-error.ts'
-import { checkDelay, checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
+import {
+  badOption,
+  checkDelay,
+  checkName,
+  checkOptionTypes,
+  checkString,
+  HearsayError,
+  OptionError,
+  type OptionTypes,
+} from 'hearsay-common'
 import { type Codec, resolveCodec } from '../../plugin-api/codec.ts'
-import { checkName } from '../../plugin-api/validation.ts'
 import type { PartitionPolicy } from '../partition/index.ts'
 import { type StoreOptions, storeOptions } from './protocol/replica/options.ts'
 import type { ConflictPolicy, OpenStoreOptions, StoredWrite, StoredWriteOptions, WriteAckOptions } from './store-api.ts'

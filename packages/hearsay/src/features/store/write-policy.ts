@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import { mayWrite, type Partition, type PartitionPolicy } from '../partition/index.ts'
 
 /** Returns whether a store's policy allows writes. Any policy other than `'serve'` also requires that the node may write. */

@@ -1,7 +1,6 @@
-import { HearsayError } from '../../base/errors.ts'
+import { checkDelay, checkOptionTypes, HearsayError } from 'hearsay-common'
+import { Waiters } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
-import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
-import { Waiters } from '../../plugin-api/waiters.ts'
 import type {
   StrongCallOptions,
   StrongChange,

@@ -1,11 +1,9 @@
-import { HearsayError } from '../../base/errors.ts'
-import { toHex } from '../../base/hex.ts'
-import { sha256 } from '../../base/sha256.ts'
-import { encodeUtf8 } from '../../base/utf8.ts'
+import { encodeUtf8, HearsayError, toHex } from 'hearsay-common'
+import { Waiters } from 'hearsay-common/io'
 import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
+import { sha256 } from '../../core/sha256.ts'
 import type { Host } from '../../host/host.ts'
 import { decodeStructured, encodeStructured } from '../../plugin-api/structured-codec.ts'
-import { Waiters } from '../../plugin-api/waiters.ts'
 import type {
   StrongChange,
   StrongEntry,

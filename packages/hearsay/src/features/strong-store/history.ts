@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { StrongChange, StrongRange } from './api.ts'
 import type { ChangeBatch } from './client.ts'
 import { sizeOf } from './key-space.ts'

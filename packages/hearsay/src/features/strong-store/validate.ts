@@ -1,7 +1,4 @@
-import { isUint8Array } from '../../base/bytes.ts'
-import { badOption, HearsayError } from '../../base/errors.ts'
-import { hasLoneSurrogate, utf8Length } from '../../base/utf8.ts'
-import { checkOptionTypes } from '../../node/option-types.ts'
+import { badOption, checkOptionTypes, hasLoneSurrogate, HearsayError, isUint8Array, utf8Length } from 'hearsay-common'
 import type { StrongGuard, StrongOperation, StrongRange, StrongTransaction } from './api.ts'
 
 const MAX_KEY_BYTES = 4096

@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { Peers } from '../../core/ports.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { TopicFlowControl } from './protocol/flow-control/flow-control.ts'

@@ -1,9 +1,8 @@
-import { Fifo } from '../../base/fifo.ts'
-import { VarintReader } from '../../base/varint.ts'
+import { Fifo, VarintReader } from 'hearsay-common'
 import type { Host } from '../../host/host.ts'
-import type { BatchEvent as TopicBatchEvent } from './protocol/events.ts'
 import type { Reputation } from '../reputation/index.ts'
 import { messageIdPrefix } from './message-id.ts'
+import type { BatchEvent as TopicBatchEvent } from './protocol/events.ts'
 import type { TopicGap } from './topic-api.ts'
 import type { Subscription } from './topic.ts'
 

@@ -1,10 +1,8 @@
-import { HearsayError } from '../../base/errors.ts'
-import type { Overrides } from '../../base/overrides.ts'
-import { decodeUtf8 } from '../../base/utf8.ts'
+import { decodeUtf8, HearsayError, type Overrides } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
-import { type RetentionOptions, retentionOptions } from './protocol/options.ts'
-import { rpc } from '../rpc/index.ts'
 import type { Codec } from '../../plugin-api/codec.ts'
+import { rpc } from '../rpc/index.ts'
+import { type RetentionOptions, retentionOptions } from './protocol/options.ts'
 import type {
   BroadcastStats,
   PublishOptions,

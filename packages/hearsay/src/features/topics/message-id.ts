@@ -1,5 +1,4 @@
-import { BoundedMap } from '../../base/bounded-map.ts'
-import { badOption } from '../../base/errors.ts'
+import { badOption, BoundedMap } from 'hearsay-common'
 import type { MessageId } from './protocol/tracing/arrival-log.ts'
 
 /** Caches the hexadecimal origin, which is the slowest part of formatting an id. */

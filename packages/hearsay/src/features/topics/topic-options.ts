@@ -1,8 +1,12 @@
-import { badOption } from '../../base/errors.ts'
-import { resolveNumericOptions } from '../../base/numeric-options.ts'
-import type { BoundedStreamOptions } from '../../node/bounded-stream.ts'
-import { checkDelay, checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
-import { checkName } from '../../plugin-api/validation.ts'
+import {
+  badOption,
+  checkDelay,
+  checkName,
+  checkOptionTypes,
+  type OptionTypes,
+  resolveNumericOptions,
+} from 'hearsay-common'
+import type { BoundedStreamOptions } from 'hearsay-common/io'
 import { MAX_VALIDATION_MS } from './confirmer.ts'
 import {
   type ConfirmOptions,

@@ -1,4 +1,4 @@
-import { BoundedStream, type BoundedStreamOptions } from '../../node/bounded-stream.ts'
+import { BoundedStream, type BoundedStreamOptions } from 'hearsay-common/io'
 import type { TopicMessage } from './topic-api.ts'
 
 type Message = TopicMessage<unknown>

@@ -1,11 +1,10 @@
 import { EventEmitter } from 'events'
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
+import { type BoundedStreamOptions, safely } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
-import type { BoundedStreamOptions } from '../../node/bounded-stream.ts'
-import { safely } from '../../node/safely.ts'
-import type { PublishMode } from './protocol/publisher.ts'
 import { type Codec, decodeText, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
 import type { Backpressure } from './backpressure.ts'
+import type { PublishMode } from './protocol/publisher.ts'
 import type {
   OrderName,
   PublishOptions,

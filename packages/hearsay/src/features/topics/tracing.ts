@@ -1,11 +1,11 @@
-import { badOption, HearsayError } from '../../base/errors.ts'
+import { badOption, HearsayError } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { PluginContext } from '../../node/plugin.ts'
+import { parseMessageId } from './message-id.ts'
 import type { MessageId } from './protocol/tracing/arrival-log.ts'
 import type { TracedArrival, TracedEvent } from './protocol/tracing/events.ts'
 import { TRACE_PROTOCOL } from './protocol/tracing/protocol.ts'
 import { Tracer } from './protocol/tracing/tracer.ts'
-import { parseMessageId } from './message-id.ts'
 
 /** Options for `node.trace()`. */
 export interface TraceOptions {

@@ -1,8 +1,8 @@
-import { Fifo } from '../../base/fifo.ts'
-import type { Reputation } from '../reputation/index.ts'
+import { Fifo } from 'hearsay-common'
 import { type Context, warnOfCallback } from '../../plugin-api/context.ts'
 import { Turn } from '../../plugin-api/turn.ts'
 import { type Judgment, judge } from '../../plugin-api/verdict.ts'
+import type { Reputation } from '../reputation/index.ts'
 import type { Confirmer } from './confirmer.ts'
 import type { TopicGap, TopicMessage, TopicOptions, ValidationStats } from './topic-api.ts'
 

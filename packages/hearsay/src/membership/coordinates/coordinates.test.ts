@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../core/env.ts'
 import { RecordingEnv } from '../../core/recording-env.ts'
-import { WeightedSampler } from '../../features/rumor/protocol/weighted-sampler.ts'
+import { WeightedSampler } from '../../../../extras/src/rumor/protocol/weighted-sampler.ts'
 import { type Coordinate, origin } from './coordinate.ts'
 import { type CoordinateCodec, Coordinates } from './coordinates.ts'
 import { proximityWeights } from './proximity-weights.ts'

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { checkCoordinates } from '../../../../../test/vectors/check-coordinate-vectors.ts'
-import { Rng } from '../../base/rng.ts'
 import { type Coordinate, distance, isValidCoordinate, origin } from './coordinate.ts'
 import { LatencyFilter } from './latency-filter.ts'
 import { Vivaldi } from './vivaldi.ts'

@@ -1,4 +1,4 @@
-import { randomFloat } from '../../base/rng.ts'
+import { randomFloat } from 'hearsay-common'
 import {
   euclideanDistance,
   type Coordinate,

@@ -1,5 +1,5 @@
+import { encodeUtf8 } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { encodeUtf8 } from '../../base/utf8.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { Message } from '../../core/message.ts'
 import { RecordingEnv } from '../../core/recording-env.ts'

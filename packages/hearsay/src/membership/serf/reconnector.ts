@@ -1,4 +1,4 @@
-import { randomFloat, randomInt } from '../../base/rng.ts'
+import { randomFloat, randomInt } from 'hearsay-common'
 import type { Env, PeerId, TimerId } from '../../core/env.ts'
 import type { Membership, MemberView } from '../../core/ports.ts'
 import type { SerfEvent } from './events.ts'

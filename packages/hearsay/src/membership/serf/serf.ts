@@ -1,13 +1,12 @@
-import { sameBytes } from '../../base/bytes.ts'
-import { utf8Length } from '../../base/utf8.ts'
+import { sameBytes, utf8Length } from 'hearsay-common'
 import type { Env, PeerId } from '../../core/env.ts'
 import type { LayerEvent } from '../../core/event.ts'
+import { LamportClock } from '../../core/lamport-clock.ts'
 import type { Layer } from '../../core/layer.ts'
 import type { Membership, MembershipEvent, MemberView, RejectionCode, StateEvent } from '../../core/ports.ts'
 import { PART_OVERHEAD } from '../swim/gossiper.ts'
 import { isNameTooLong } from '../swim/limits.ts'
 import type { SerfEvent, SerfMember } from './events.ts'
-import { LamportClock } from '../../base/lamport-clock.ts'
 import { LANES } from './lanes.ts'
 import {
   type EventSlot,
@@ -20,8 +19,8 @@ import {
   type UserEvent,
 } from './messages.ts'
 import type { SerfOptions } from './options.ts'
-import { Queries } from './queries.ts'
 import { PrunedNames } from './pruned-names.ts'
+import { Queries } from './queries.ts'
 import { type Admission, RecentRing } from './recent-ring.ts'
 import { type InstanceOf, Reconnector } from './reconnector.ts'
 import { SerfMemberTable, type SerfMemberEntry, snapshot, update } from './serf-member-table.ts'

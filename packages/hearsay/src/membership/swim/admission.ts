@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../base/bounded-map.ts'
+import { BoundedMap } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import { type AdmissionRules, emit, type SwimContext } from './context.ts'
 import { suspicionTimeoutMs } from './formulas.ts'

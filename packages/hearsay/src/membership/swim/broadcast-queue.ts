@@ -1,4 +1,4 @@
-import { hashText } from '../../base/text-hash.ts'
+import { hashText } from 'hearsay-common'
 import type { Message } from '../../core/message.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { ceilLog2, ceilLog10, ln, log10 } from '../../base/logarithm.ts'
+import { ceilLog10, ceilLog2, ln, log10 } from 'hearsay-common'
 
 /**
  * Returns the total number of packets in which a broadcast is sent: mult × ceil(log10(n + 1)). SWIM (section 4.1)

@@ -1,5 +1,5 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../base/rng.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { SwimContext } from './context.ts'
 import { GossipTargets } from './gossip-targets.ts'

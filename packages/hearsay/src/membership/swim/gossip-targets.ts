@@ -1,4 +1,4 @@
-import { shuffle } from '../../base/rng.ts'
+import { shuffle } from 'hearsay-common'
 import type { SwimContext } from './context.ts'
 import type { Row } from './members.ts'
 

@@ -1,4 +1,4 @@
-import { utf8Length } from '../../base/utf8.ts'
+import { utf8Length } from 'hearsay-common'
 import type { RejectionCode } from '../../core/ports.ts'
 import type { SwimContext } from './context.ts'
 import { NO_ROW } from './members.ts'

@@ -1,5 +1,4 @@
-import { Column } from '../../base/columns.ts'
-import { randomInt, shuffle } from '../../base/rng.ts'
+import { Column, randomInt, shuffle } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { MemberView } from '../../core/ports.ts'
 import { type Members, NO_ROW, type Row } from './members.ts'

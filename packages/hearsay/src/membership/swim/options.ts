@@ -1,5 +1,4 @@
-import { OptionError, unknownOption } from '../../base/option-error.ts'
-import type { Overrides } from '../../base/overrides.ts'
+import { OptionError, type Overrides, unknownOption } from 'hearsay-common'
 
 /**
  * Options for SWIM membership and failure detection. The defaults in {@link PROFILES} follow memberlist's

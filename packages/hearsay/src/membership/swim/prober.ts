@@ -1,12 +1,12 @@
+import { BoundedMap, randomFloat } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { UndeliverableEvent } from '../../core/event.ts'
 import { PACKET, packet } from '../../core/message.ts'
 import type { TransportKind } from '../../core/ports.ts'
-import { BoundedMap } from '../../base/bounded-map.ts'
-import { randomFloat } from '../../base/rng.ts'
 import { adjustHealth, type SwimContext, TIMER, emit } from './context.ts'
 import type { ProbeFailedEvent } from './detection-events.ts'
 import type { Gossiper } from './gossiper.ts'
+import { IndirectProber } from './indirect-prober.ts'
 import { NO_ROW, type Row } from './members.ts'
 import {
   type Ack,
@@ -18,9 +18,8 @@ import {
   type Suspect,
   SWIM_TAGS,
 } from './messages.ts'
-import { type PingTarget, Probe } from './probe.ts'
 import { ProbeTimeouts } from './probe-timeouts.ts'
-import { IndirectProber } from './indirect-prober.ts'
+import { type PingTarget, Probe } from './probe.ts'
 import { CHECKSUM_VERSION, NACK_VERSION, STREAM_PING_VERSION } from './versions.ts'
 
 /**

@@ -1,6 +1,6 @@
+import { randomFloat } from 'hearsay-common'
 import type { UndeliverableEvent } from '../../core/event.ts'
 import type { MemberView } from '../../core/ports.ts'
-import { randomFloat } from '../../base/rng.ts'
 import type { SwimContext } from './context.ts'
 import type { Row } from './members.ts'
 import { type StreamAck, type StreamPing, type Suspect, SWIM_TAGS } from './messages.ts'

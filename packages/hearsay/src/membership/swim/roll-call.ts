@@ -1,4 +1,4 @@
-import { randomInt } from '../../base/rng.ts'
+import { randomInt } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { SwimContext } from './context.ts'
 import { suspicionTimeoutMs } from './formulas.ts'

@@ -1,5 +1,4 @@
-import { BoundedMap } from '../../base/bounded-map.ts'
-import { sameBytes } from '../../base/bytes.ts'
+import { BoundedMap, sameBytes } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { Message } from '../../core/message.ts'
 import type { Lane } from '../../core/ports.ts'
@@ -7,9 +6,9 @@ import { adjustHealth, aliveSelf, type SwimContext, TIMER, emit } from './contex
 import type { SuspicionEvent } from './detection-events.ts'
 import { expectedConfirmations, suspicionTimeoutMs } from './formulas.ts'
 import { MAX_INCARNATION_STEP } from './limits.ts'
-import type { SuspectNotifier } from './suspect-notifier.ts'
 import { NO_ROW, type Row } from './members.ts'
 import { type Alive, type Dead, type MemberRecord, type Suspect, SWIM_TAGS } from './messages.ts'
+import type { SuspectNotifier } from './suspect-notifier.ts'
 import { Suspicion } from './suspicion.ts'
 import { areInvalidVersions } from './versions.ts'
 

@@ -1,4 +1,4 @@
-import { Bitset } from '../../base/bitset.ts'
+import { Bitset } from 'hearsay-common'
 
 /** The number of updates tracked. */
 const CAPACITY = 1 << 13

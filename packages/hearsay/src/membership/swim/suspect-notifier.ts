@@ -1,4 +1,4 @@
-import { sameBytes } from '../../base/bytes.ts'
+import { sameBytes } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { Message } from '../../core/message.ts'
 import { aliveSelf, type SwimContext } from './context.ts'

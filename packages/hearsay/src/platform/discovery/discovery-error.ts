@@ -1,4 +1,4 @@
-import { errorMessage, HearsayError } from '../../base/errors.ts'
+import { errorMessage, HearsayError } from 'hearsay-common'
 
 /** Creates an `ERR_DISCOVERY` error that names the failed seed source, the cause and a remedy. */
 export function discoveryError(source: string, error: unknown, advice: string): HearsayError {

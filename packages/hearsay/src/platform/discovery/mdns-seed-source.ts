@@ -2,13 +2,12 @@ import type { RemoteInfo } from 'node:dgram'
 import { isIPv6 } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Answer, SrvAnswer, StringAnswer } from 'dns-packet'
+import { HearsayError, type HostPort } from 'hearsay-common'
+import { optionalDependencyError } from 'hearsay-common/node'
 import type multicastDns from 'multicast-dns'
 import type { MulticastDNS, ResponsePacket } from 'multicast-dns'
-import type { HostPort } from '../../base/address.ts'
-import { HearsayError } from '../../base/errors.ts'
-import { optionalDependencyError } from '../optional-dependency.ts'
-import { discoveryError } from './discovery-error.ts'
 import type { SeedSource } from '../../host/seed-source.ts'
+import { discoveryError } from './discovery-error.ts'
 
 /** How long to collect responses, in milliseconds. RFC 6762 allows responders to delay by up to 500 ms. */
 const RESPONSE_WINDOW_MS = 700

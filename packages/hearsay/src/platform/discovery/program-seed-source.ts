@@ -1,9 +1,8 @@
-import type { HostPort } from '../../base/address.ts'
-import { splitCommand } from '../programs/split-command.ts'
-import { runProgram } from '../programs/run-program.ts'
+import type { HostPort } from 'hearsay-common'
+import { runProgram, splitCommand } from 'hearsay-common/node'
 import { parseAddressLines } from '../../host/address-lines.ts'
-import { discoveryError } from './discovery-error.ts'
 import type { SeedSource } from '../../host/seed-source.ts'
+import { discoveryError } from './discovery-error.ts'
 
 const TIMEOUT_MS = 10_000
 

@@ -1,8 +1,8 @@
 import { readFile, stat } from 'node:fs/promises'
-import type { HostPort } from '../../base/address.ts'
+import type { HostPort } from 'hearsay-common'
 import { parseAddressLines } from '../../host/address-lines.ts'
-import { discoveryError } from './discovery-error.ts'
 import type { SeedSource } from '../../host/seed-source.ts'
+import { discoveryError } from './discovery-error.ts'
 
 /** Enough for a few thousand addresses, while a wrong path cannot exhaust memory. */
 const MAX_BYTES = 1 << 16

@@ -1,7 +1,7 @@
 import { Resolver } from 'node:dns/promises'
-import type { HostPort } from '../../base/address.ts'
-import { discoveryError } from './discovery-error.ts'
+import type { HostPort } from 'hearsay-common'
 import type { SeedSource } from '../../host/seed-source.ts'
+import { discoveryError } from './discovery-error.ts'
 
 /** The DNS timeout in milliseconds and the number of attempts. */
 const RESOLVER_OPTIONS = { timeout: 3000, tries: 2 }

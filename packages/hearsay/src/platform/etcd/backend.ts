@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import {
   type ChangeBatch,
   compacted,

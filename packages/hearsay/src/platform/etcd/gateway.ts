@@ -1,6 +1,6 @@
 import type { Agent, IncomingMessage, request as httpRequest } from 'node:http'
 import type { SecureContext } from 'node:tls'
-import { errorMessage, HearsayError } from '../../base/errors.ts'
+import { errorMessage, HearsayError } from 'hearsay-common'
 
 const CONNECT_TIMEOUT_MS = 1500
 const MAX_MESSAGE_BYTES = 134_217_728

@@ -1,9 +1,8 @@
 import { readFileSync } from 'node:fs'
 import type { SecureContext } from 'node:tls'
-import { badOption, errorMessage, HearsayError } from '../../base/errors.ts'
+import { badOption, checkOptionTypes, errorMessage, HearsayError } from 'hearsay-common'
+import { NODE_CLOCK } from 'hearsay-common/node'
 import { checkRange, StrongClient, type StrongStore } from '../../features/strong-store/index.ts'
-import { checkOptionTypes } from '../../node/option-types.ts'
-import { NODE_CLOCK } from '../node-clock.ts'
 import { EtcdBackend } from './backend.ts'
 import { Gateway } from './gateway.ts'
 

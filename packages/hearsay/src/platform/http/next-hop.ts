@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import type { KeyHold, OpenRing, Ring, RingChange, RingMember } from '../../features/ring/index.ts'
 import type { Member } from '../../node/api.ts'
 

@@ -1,7 +1,7 @@
 import { Agent, type ClientRequest, type IncomingMessage, request as httpRequest, type ServerResponse } from 'node:http'
 import { Socket, type TcpNetConnectOpts } from 'node:net'
 import { finished } from 'node:stream/promises'
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import { type Budget, endToEnd, hasBody, requestHeaders } from './headers.ts'
 
 /** Long enough for one lost SYN. After that, the key may have another owner. */

@@ -1,4 +1,4 @@
-import { flatString } from '../../base/flat-string.ts'
+import { flatString } from 'hearsay-common'
 
 /** The longest key, in UTF-16 code units. Each takes up to three bytes, and LMDB allows 1,978. */
 export const MAX_KEY_LENGTH = 600

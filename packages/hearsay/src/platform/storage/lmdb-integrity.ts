@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises'
 import { endianness } from 'node:os'
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import { isRecordKey } from './lmdb-codec.ts'
 import { assertLayout, LAYOUT_KEY } from './lmdb-layout.ts'
 import { LmdbPages, META_PAGES, PAGE, PAGE_FLAGS, type Tree, uint64 } from './lmdb-pages.ts'

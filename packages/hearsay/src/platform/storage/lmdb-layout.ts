@@ -1,4 +1,4 @@
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 
 /** The version of the file layout, including the format of the records. */
 export const LAYOUT = 2

@@ -1,6 +1,6 @@
 import { fstatSync, readSync } from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
-import { HearsayError } from '../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 
 // The offsets and constants of LMDB's file format, version 2, on a 64-bit little-endian machine. See `mdb.c`.
 const MAGIC = 0xbeefc0de

@@ -1,10 +1,9 @@
 import type { Socket } from 'node:net'
-import { parseAddress } from '../../base/address.ts'
-import { WireError } from '../../codec/index.ts'
+import { parseAddress, WireError } from 'hearsay-common'
+import { plainView } from 'hearsay-common/node'
 import type { AddressBook } from '../../core/address-book.ts'
 import type { PeerId } from '../../core/env.ts'
 import { decodeTransportFrame, encodeTransportFrame, FRAME_HEADER_BYTES } from '../../features/alertmanager/index.ts'
-import { plainView } from '../plain-view.ts'
 
 /** Twice the maximum datagram size. */
 const MAX_FRAME_BYTES = 131_072

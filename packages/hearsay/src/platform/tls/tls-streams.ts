@@ -1,9 +1,7 @@
 import { createServer as createTcpServer, type Server, type Socket, type TcpNetConnectOpts } from 'node:net'
 import { connect, createServer, type TLSSocket } from 'node:tls'
-import type { NodeWarning } from '../../base/errors.ts'
-import { type Credentials, readCredentials, type TlsFiles } from './credentials.ts'
-import { HandshakeGate } from './handshake-gate.ts'
-import { WatchedFiles } from './watched-files.ts'
+import type { NodeWarning } from 'hearsay-common'
+import { type Credentials, HandshakeGate, readCredentials, type TlsFiles, WatchedFiles } from 'hearsay-common/node'
 
 /** Callbacks for TLS errors. */
 export interface TlsListener {

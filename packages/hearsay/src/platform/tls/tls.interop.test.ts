@@ -1,15 +1,15 @@
 import { writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
+import type { NodeWarning } from 'hearsay-common'
+import { readCredentials } from 'hearsay-common/node'
 import { afterAll, afterEach, describe, expect, it, type TestContext } from 'vitest'
 import { CertificateAuthority, replaceFiles } from '../../../../../test/support/certificates.ts'
 import { requirePeer } from '../../../../../test/support/skips.ts'
 import { statuses } from '../../../../../test/support/statuses.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
-import type { NodeWarning } from '../../base/errors.ts'
-import { createNode } from '../create-node.ts'
 import type { HearsayNode } from '../../plugins/plan-node.ts'
+import { createNode } from '../create-node.ts'
 import type { NodeOptions } from '../options.ts'
-import { readCredentials } from './credentials.ts'
 
 const DAY_MS = 86_400_000
 const open: HearsayNode[] = []

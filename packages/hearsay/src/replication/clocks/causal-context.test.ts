@@ -1,9 +1,7 @@
 import fc from 'fast-check'
+import { ByteReader, ByteWriter, IntervalSet } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { ByteReader } from '../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../base/encoding/byte-writer.ts'
 import { CausalContext } from './causal-context.ts'
-import { IntervalSet } from '../../base/interval-set.ts'
 
 const ranges = fc.array(fc.tuple(fc.integer({ min: 1, max: 30 }), fc.nat(6)), { maxLength: 12 })
 

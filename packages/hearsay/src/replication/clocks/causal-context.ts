@@ -1,6 +1,4 @@
-import type { ByteReader } from '../../base/encoding/byte-reader.ts'
-import type { ByteWriter } from '../../base/encoding/byte-writer.ts'
-import { IntervalSet } from '../../base/interval-set.ts'
+import { type ByteReader, type ByteWriter, IntervalSet } from 'hearsay-common'
 
 /** Identifies one event: the `n`th of a replica, counted from 1. */
 export interface Dot {

@@ -1,8 +1,6 @@
 import fc from 'fast-check'
+import { ByteReader, ByteWriter, OptionError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { OptionError } from '../../base/option-error.ts'
-import { ByteReader } from '../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../base/encoding/byte-writer.ts'
 import { HybridClock } from './hybrid-clock.ts'
 import { compareTimestamps, type HybridTimestamp, MAX_LOGICAL, readTimestamp, writeTimestamp } from './timestamp.ts'
 

@@ -1,4 +1,4 @@
-import { resolveNumericOptions } from '../../base/numeric-options.ts'
+import { resolveNumericOptions } from 'hearsay-common'
 import { compareTimestamps, MAX_CLOCK_MS, MAX_LOGICAL, type HybridTimestamp } from './timestamp.ts'
 
 /** Options for a {@link HybridClock}. */

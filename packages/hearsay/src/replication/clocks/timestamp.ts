@@ -1,5 +1,4 @@
-import type { ByteReader } from '../../base/encoding/byte-reader.ts'
-import type { ByteWriter } from '../../base/encoding/byte-writer.ts'
+import type { ByteReader, ByteWriter } from 'hearsay-common'
 
 /** A hybrid logical clock timestamp. */
 export interface HybridTimestamp {

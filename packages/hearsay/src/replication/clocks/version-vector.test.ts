@@ -1,7 +1,6 @@
 import fc from 'fast-check'
+import { ByteReader, ByteWriter } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { ByteReader } from '../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../base/encoding/byte-writer.ts'
 import { VersionVectorPruner } from './version-vector-pruner.ts'
 import { VersionVector } from './version-vector.ts'
 

@@ -1,5 +1,4 @@
-import type { ByteReader } from '../../base/encoding/byte-reader.ts'
-import type { ByteWriter } from '../../base/encoding/byte-writer.ts'
+import type { ByteReader, ByteWriter } from 'hearsay-common'
 
 /** The causal relation of two histories. They are concurrent if each has an event that the other lacks. */
 export type Causality = 'equal' | 'before' | 'after' | 'concurrent'

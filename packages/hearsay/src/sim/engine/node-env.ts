@@ -1,4 +1,4 @@
-import { Rng } from '../../base/rng.ts'
+import { Rng } from 'hearsay-common'
 import type { Channel, Env, PeerId, TimerId } from '../../core/env.ts'
 import type { LayerEvent } from '../../core/event.ts'
 import type { Message } from '../../core/message.ts'

@@ -1,4 +1,4 @@
-import { deriveSeed, Rng } from '../../base/rng.ts'
+import { deriveSeed, Rng } from 'hearsay-common'
 import type { Channel, PeerId } from '../../core/env.ts'
 import type { LayerEvent } from '../../core/event.ts'
 import type { Message } from '../../core/message.ts'

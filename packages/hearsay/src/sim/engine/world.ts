@@ -1,7 +1,5 @@
-import { deriveSeed, Rng, randomFloat } from '../../base/rng.ts'
-import { TimingWheel } from '../../base/timing-wheel.ts'
+import { atLeast, deriveSeed, integer, randomFloat, Rng, TimingWheel } from 'hearsay-common'
 import type { Message } from '../../core/message.ts'
-import { atLeast, integer } from '../../base/check-value.ts'
 import { Network } from '../network/network.ts'
 import { Recorder } from '../trace/recorder.ts'
 import { Counters } from './counters.ts'

@@ -1,4 +1,4 @@
-import { atLeast, list, object, positive, probability, formatValue, integer } from '../../base/check-value.ts'
+import { atLeast, formatValue, integer, list, object, positive, probability } from 'hearsay-common'
 import { checkFields, type FieldCheck, type FieldChecks, type Optional } from '../check-fields.ts'
 import { START_FIELDS, checkEnds } from './check-start.ts'
 import type { Fault, FaultSchedule } from './fault.ts'

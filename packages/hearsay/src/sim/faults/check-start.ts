@@ -1,7 +1,7 @@
-import { atLeast, object, formatValue, integer } from '../../base/check-value.ts'
+import { atLeast, formatValue, integer, object } from 'hearsay-common'
 import { checkFields, type FieldCheck, type FieldChecks } from '../check-fields.ts'
-import type { Fault, Repetition, Trigger } from './fault.ts'
 import { TRIGGER_COUNTERS } from './event-tap.ts'
+import type { Fault, Repetition, Trigger } from './fault.ts'
 
 const time: FieldCheck = (value, field) => atLeast(value, 0, field)
 const count: FieldCheck = (value, field) => integer(value, 1, field)

@@ -1,6 +1,4 @@
-import { ln } from '../../base/logarithm.ts'
-import { deriveSeed, Rng } from '../../base/rng.ts'
-import { atLeast, positive, integer } from '../../base/check-value.ts'
+import { atLeast, deriveSeed, integer, ln, positive, Rng } from 'hearsay-common'
 import type { CrashFault } from './fault.ts'
 
 /** Options for {@link poissonChurn}. Times are in virtual milliseconds. */

@@ -1,4 +1,4 @@
-import { deriveSeed, namedSeed, Rng } from '../../base/rng.ts'
+import { deriveSeed, namedSeed, Rng } from 'hearsay-common'
 import { msToTicks } from '../engine/event-kind.ts'
 import type { Simulation } from '../engine/simulation.ts'
 import type { Fault } from './fault.ts'

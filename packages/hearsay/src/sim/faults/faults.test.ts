@@ -1,7 +1,7 @@
 import fc from 'fast-check'
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
-import { Rng } from '../../base/rng.ts'
 import type { Env, PeerId } from '../../core/env.ts'
 import { Simulation } from '../engine/simulation.ts'
 import { applySchedule } from './apply-schedule.ts'

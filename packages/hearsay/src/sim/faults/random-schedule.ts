@@ -1,5 +1,4 @@
-import { randomInt, type Rng, shuffle, randomFloat } from '../../base/rng.ts'
-import { atLeast, positive, probability, integer } from '../../base/check-value.ts'
+import { atLeast, integer, positive, probability, randomFloat, randomInt, type Rng, shuffle } from 'hearsay-common'
 import type { Fault, FaultSchedule } from './fault.ts'
 
 /**

@@ -1,7 +1,7 @@
-import { randomFloat } from '../../base/rng.ts'
+import { randomFloat } from 'hearsay-common'
 import type { Simulation } from '../engine/simulation.ts'
-import type { Fault } from './fault.ts'
 import { faultRandom } from './fault-random.ts'
+import type { Fault } from './fault.ts'
 
 /** Calls `begin` now, and again for each repetition of the fault. */
 export function repeat(sim: Simulation, fault: Fault, begin: () => void): void {

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../base/rng.ts'
 import { checkSchedule } from './check-schedule.ts'
 import { ddmin, type MinimizedList } from './ddmin.ts'
 import type { Fault, FaultSchedule } from './fault.ts'

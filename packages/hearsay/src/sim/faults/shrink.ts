@@ -1,8 +1,8 @@
-import { positive, integer } from '../../base/check-value.ts'
+import { integer, positive } from 'hearsay-common'
 import { ddmin } from './ddmin.ts'
 import type { Fault, FaultSchedule } from './fault.ts'
-import type { Tunables } from './tunables.ts'
 import { simplerFaults, withDuration, withoutNodesFrom } from './simplify-fault.ts'
+import type { Tunables } from './tunables.ts'
 
 /** The inputs of a run that can be shrunk. */
 export interface ShrinkCase {

@@ -1,9 +1,9 @@
-import { randomFloat } from '../../base/rng.ts'
+import { randomFloat } from 'hearsay-common'
 import type { SimNode } from '../engine/sim-node.ts'
 import type { Simulation } from '../engine/simulation.ts'
 import type { Undo } from '../network/network.ts'
-import type { SwizzleFault } from './fault.ts'
 import { faultRandom } from './fault-random.ts'
+import type { SwizzleFault } from './fault.ts'
 
 /**
  * Holds and releases the messages of each node at independent random times, like FoundationDB's RandomClogging workload

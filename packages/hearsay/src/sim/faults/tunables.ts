@@ -1,6 +1,5 @@
-import { randomInt, namedSeed, Rng, randomFloat } from '../../base/rng.ts'
+import { formatValue, namedSeed, object, randomFloat, randomInt, Rng } from 'hearsay-common'
 import type { Json } from '../replay-file.ts'
-import { object, formatValue } from '../../base/check-value.ts'
 
 /** For each tunable setting, the unusual but valid values that a run may use instead of the default. */
 export type TunableChoices = Readonly<Record<string, readonly Json[]>>

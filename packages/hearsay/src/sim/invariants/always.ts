@@ -1,4 +1,4 @@
-import { atLeast } from '../../base/check-value.ts'
+import { atLeast } from 'hearsay-common'
 import type { Invariant, InvariantKind } from './invariant.ts'
 
 /**

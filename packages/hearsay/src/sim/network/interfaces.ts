@@ -1,4 +1,4 @@
-import { object, positive, integer } from '../../base/check-value.ts'
+import { integer, object, positive } from 'hearsay-common'
 
 /** The outbound capacity of each node's network interface. Sizes include headers. */
 export interface Bandwidth {

@@ -1,9 +1,17 @@
-import { exp } from '../../base/exponential.ts'
-import { ln } from '../../base/logarithm.ts'
-import { normal } from '../../base/normal.ts'
-import { randomInt, randomFloat } from '../../base/rng.ts'
+import {
+  atLeast,
+  exp,
+  formatValue,
+  integer,
+  list,
+  ln,
+  normal,
+  object,
+  positive,
+  randomFloat,
+  randomInt,
+} from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
-import { atLeast, list, object, positive, formatValue, integer } from '../../base/check-value.ts'
 
 /** A one-way latency distribution in milliseconds that is the same for all links. A number is a constant latency. */
 export type LinkLatency =

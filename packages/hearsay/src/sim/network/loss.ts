@@ -1,6 +1,4 @@
-import { ln } from '../../base/logarithm.ts'
-import { randomFloat } from '../../base/rng.ts'
-import { object, positive, probability, formatValue } from '../../base/check-value.ts'
+import { formatValue, ln, object, positive, probability, randomFloat } from 'hearsay-common'
 import { KeyedRandom } from './keyed-random.ts'
 
 /**

@@ -1,6 +1,6 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
-import { Rng } from '../../base/rng.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { SimNode } from '../engine/sim-node.ts'
 import { Simulation } from '../engine/simulation.ts'

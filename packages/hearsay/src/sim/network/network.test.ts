@@ -1,6 +1,6 @@
 import fc from 'fast-check'
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../base/rng.ts'
 import type { PeerId } from '../../core/env.ts'
 import { KeyedRandom } from './keyed-random.ts'
 import { type Latency, latencySampler } from './latency.ts'

@@ -1,6 +1,5 @@
-import { deriveSeed, randomFloat } from '../../base/rng.ts'
+import { atLeast, deriveSeed, integer, object, positive, probability, randomFloat } from 'hearsay-common'
 import type { Channel, PeerId } from '../../core/env.ts'
-import { atLeast, object, positive, probability, integer } from '../../base/check-value.ts'
 import { type Bandwidth, Interfaces } from './interfaces.ts'
 import { KeyedRandom } from './keyed-random.ts'
 import { type Latency, type LatencySampler, latencySampler } from './latency.ts'

@@ -1,4 +1,4 @@
-import { Bitset } from '../../base/bitset.ts'
+import { Bitset } from 'hearsay-common'
 import type { Channel, PeerId } from '../../core/env.ts'
 
 /** A rule's decision for a message: pass it, drop it, or add loss, latency or corruption. */

@@ -1,7 +1,7 @@
-import { integer } from '../../base/check-value.ts'
+import { integer } from 'hearsay-common'
 import type { Simulation } from '../engine/simulation.ts'
-import type { TraceEntry } from '../trace/trace-entry.ts'
 import type { TraceMode } from '../trace/recorder.ts'
+import type { TraceEntry } from '../trace/trace-entry.ts'
 
 /** Creates a new simulation with its nodes, faults and workload, ready to run. */
 export type SimulationFactory = (trace: TraceMode) => Simulation

@@ -1,6 +1,4 @@
-import { deriveSeed } from '../../base/rng.ts'
-import { wilsonInterval } from '../../base/wilson.ts'
-import { integer } from '../../base/check-value.ts'
+import { deriveSeed, integer, wilsonInterval } from 'hearsay-common'
 import type { Simulation } from '../engine/simulation.ts'
 import { InvariantError } from '../invariants/invariant.ts'
 

@@ -1,6 +1,6 @@
+import { randomInt } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
-import { randomInt } from '../../base/rng.ts'
 import type { Env, PeerId } from '../../core/env.ts'
 import { Simulation } from '../engine/simulation.ts'
 import { applySchedule } from '../faults/apply-schedule.ts'

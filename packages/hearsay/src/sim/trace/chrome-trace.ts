@@ -1,4 +1,4 @@
-import { atLeast, integer } from '../../base/check-value.ts'
+import { atLeast, integer } from 'hearsay-common'
 import type { Fault, FaultSchedule } from '../faults/fault.ts'
 import type { TraceEntry, TraceKind } from './trace-entry.ts'
 

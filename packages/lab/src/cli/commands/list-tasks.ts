@@ -1,5 +1,5 @@
 import { CliError, EXIT, Output, outputMode } from 'hearsay-agent/internal'
-import { nearest } from 'hearsay/internal/base'
+import { nearest } from 'hearsay-common'
 import { type SweepTask, tasks } from '../../sweep/index.ts'
 
 /** Lists the sweep tasks, or the parameters and results of one task. */

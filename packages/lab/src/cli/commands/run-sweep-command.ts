@@ -2,7 +2,7 @@ import { statSync } from 'node:fs'
 import { extname } from 'node:path'
 import { VERSION } from 'hearsay-agent/internal'
 import { CliError, EXIT, Output, outputMode, ProgressBar, untilInterrupted } from 'hearsay-agent/internal'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import {
   pointCount,
   QueueBackend,

@@ -1,5 +1,5 @@
 import { CliError, EXIT } from 'hearsay-agent/internal'
-import { nearest } from 'hearsay/internal/base'
+import { nearest } from 'hearsay-common'
 import type { Experiment } from '../../experiments/index.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { CliError, EXIT } from 'hearsay-agent/internal'
+import { nearest } from 'hearsay-common'
 import { TimerDriver } from 'hearsay/internal'
-import { nearest } from 'hearsay/internal/base'
-import type { LagEvent } from 'hearsay/protocols'
+import type { LagEvent } from 'hearsay/unstable'
 import {
   isWorkload,
   MaelstromServer,

@@ -1,7 +1,7 @@
 import type { AccrualOptions, SwimOptions } from 'hearsay'
 import { agentOptions, ConfigError, loadConfig } from 'hearsay-agent'
-import { OptionError } from 'hearsay/internal/base'
-import { accrualOptions, swimOptions } from 'hearsay/protocols'
+import { OptionError } from 'hearsay-common'
+import { accrualOptions, swimOptions } from 'hearsay/unstable'
 import type { NodeSettings } from '../../experiments/plan/processes.ts'
 
 /** The settings that a simulated node takes from a configuration file, with defaults applied. */

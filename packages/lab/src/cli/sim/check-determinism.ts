@@ -1,8 +1,8 @@
 import { EXIT, type Output, ProgressBar } from 'hearsay-agent/internal'
-import type { Comparison, Difference, TraceEntry } from 'hearsay/sim'
+import type { Comparison, Difference, TraceEntry } from 'hearsay/unstable'
 import { compareScenarioRuns } from '../../experiments/scenario/compare-runs.ts'
-import type { Scenario } from '../../experiments/scenario/scenario.ts'
 import { ScenarioRun } from '../../experiments/scenario/scenario-run.ts'
+import type { Scenario } from '../../experiments/scenario/scenario.ts'
 
 /** Runs a scenario twice and prints whether the runs are identical. Sets the exit code if they differ. */
 export async function checkDeterminism(output: Output, scenario: Scenario): Promise<void> {

@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { CliError, EXIT } from 'hearsay-agent/internal'
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 
 /** Reads a text file, or standard input for `-`. @throws CliError */
 export function readInput(file: string): string {

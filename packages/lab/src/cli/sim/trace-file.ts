@@ -1,5 +1,5 @@
 import { extname } from 'node:path'
-import { toChromeTrace, toJsonLines } from 'hearsay/sim'
+import { toChromeTrace, toJsonLines } from 'hearsay/unstable'
 import type { ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
 import { nodeName } from '../../layers/membership.ts'
 import { writeOutput } from './files.ts'

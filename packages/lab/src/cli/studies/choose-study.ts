@@ -1,5 +1,5 @@
 import { CliError, EXIT } from 'hearsay-agent/internal'
-import { nearest } from 'hearsay/internal/base'
+import { nearest } from 'hearsay-common'
 import { studies } from '../../studies/index.ts'
 import type { Study } from '../../studies/study.ts'
 

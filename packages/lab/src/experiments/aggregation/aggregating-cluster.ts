@@ -1,5 +1,4 @@
-import { Aggregation, type AggregationOptions, AGGREGATION_PROTOCOL } from 'hearsay/protocols'
-import type { NetworkOptions } from 'hearsay/sim'
+import { Aggregation, AGGREGATION_PROTOCOL, type AggregationOptions, type NetworkOptions } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { uniformPeerSampler } from '../cluster/uniform-peer-sampler.ts'
 

@@ -1,5 +1,5 @@
-import { deriveSeed, randomFloat, Rng } from 'hearsay/internal/base'
-import type { AggregationOptions } from 'hearsay/protocols'
+import { deriveSeed, randomFloat, Rng } from 'hearsay-common'
+import type { AggregationOptions } from 'hearsay/unstable'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { maxOf, meanOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'

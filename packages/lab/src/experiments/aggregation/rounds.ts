@@ -1,4 +1,4 @@
-import { randomInt } from 'hearsay/internal/base'
+import { randomInt } from 'hearsay-common'
 
 /** How nodes are paired within an averaging cycle. */
 export type Pairing = 'matching' | 'random' | 'sequential'

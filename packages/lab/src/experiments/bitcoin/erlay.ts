@@ -1,20 +1,13 @@
-import { deriveSeed, randomInt, Rng } from 'hearsay/internal/base'
-import {
-  type AnnounceOptions,
-  ANNOUNCE_PROTOCOL,
-  AnnounceRelay,
-  ANNOUNCE_TAGS,
-  type DeliveredEvent,
-  type Message,
-} from 'hearsay/protocols'
-import type { Simulation } from 'hearsay/sim'
-import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { yieldToEventLoop, meanOf } from '../measure.ts'
+import { deriveSeed, randomInt, Rng } from 'hearsay-common'
+import { ANNOUNCE_PROTOCOL, ANNOUNCE_TAGS, type AnnounceOptions, AnnounceRelay } from 'hearsay-extras/unstable'
+import type { DeliveredEvent, Message, Simulation } from 'hearsay/unstable'
 import { staticSampler, randomGraph } from '../../layers/random-graph.ts'
-import { seededRandom } from './seeded-random.ts'
 import { ENVELOPE_BYTES } from '../../layers/relay-bytes.ts'
 import { LONG_TIMEOUT_MS, relayNetwork } from '../../layers/relay-network.ts'
 import { memoizedSha256 } from '../../layers/sha256.ts'
+import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
+import { yieldToEventLoop, meanOf } from '../measure.ts'
+import { seededRandom } from './seeded-random.ts'
 
 const NODES = 200
 const OUTBOUND = [8, 12] as const

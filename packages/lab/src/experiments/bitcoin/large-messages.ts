@@ -1,11 +1,12 @@
-import { deriveSeed, Rng } from 'hearsay/internal/base'
-import { ANNOUNCE_PROTOCOL, AnnounceRelay, type DeliveredEvent } from 'hearsay/protocols'
-import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { yieldToEventLoop, meanOf } from '../measure.ts'
+import { deriveSeed, Rng } from 'hearsay-common'
+import { ANNOUNCE_PROTOCOL, AnnounceRelay } from 'hearsay-extras/unstable'
+import type { DeliveredEvent } from 'hearsay/unstable'
 import { staticSampler, randomGraph } from '../../layers/random-graph.ts'
-import { seededRandom } from './seeded-random.ts'
 import { LONG_TIMEOUT_MS, relayNetwork } from '../../layers/relay-network.ts'
 import { sha256 } from '../../layers/sha256.ts'
+import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
+import { yieldToEventLoop, meanOf } from '../measure.ts'
+import { seededRandom } from './seeded-random.ts'
 
 const NODES = 100
 const OUTBOUND = 3

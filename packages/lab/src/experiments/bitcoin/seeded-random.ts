@@ -1,4 +1,4 @@
-import { randomInt, Rng } from 'hearsay/internal/base'
+import { randomInt, Rng } from 'hearsay-common'
 
 /** Returns a seeded source of uniform integers below a bound. */
 export function seededRandom(seed: number): { int(bound: number): number } {

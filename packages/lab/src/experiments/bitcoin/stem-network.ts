@@ -1,7 +1,13 @@
-import { deriveSeed, Rng, shuffle } from 'hearsay/internal/base'
+import { deriveSeed, Rng, shuffle } from 'hearsay-common'
 import {
-  AnnounceRelay,
   ANNOUNCE_TAGS,
+  AnnounceRelay,
+  STEM_PROTOCOL,
+  STEM_TAGS,
+  type StemOptions,
+  StemRelay,
+} from 'hearsay-extras/unstable'
+import {
   type Channel,
   type DeliveredEvent,
   type Dissemination,
@@ -10,17 +16,13 @@ import {
   type LayerEvent,
   type Message,
   type PeerId,
-  type StemOptions,
-  STEM_PROTOCOL,
-  StemRelay,
-  STEM_TAGS,
+  type Simulation,
   WrappedEnv,
-} from 'hearsay/protocols'
-import type { Simulation } from 'hearsay/sim'
+} from 'hearsay/unstable'
 import { type Graph, staticSampler, randomGraph } from '../../layers/random-graph.ts'
-import { seededRandom } from './seeded-random.ts'
 import { LONG_TIMEOUT_MS, relayNetwork } from '../../layers/relay-network.ts'
 import { memoizedSha256 } from '../../layers/sha256.ts'
+import { seededRandom } from './seeded-random.ts'
 
 /** Options for {@link StemNetwork}. */
 export interface StemNetworkOptions {

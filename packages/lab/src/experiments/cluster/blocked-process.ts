@@ -1,4 +1,4 @@
-import { randomFloat } from 'hearsay/internal/base'
+import { randomFloat } from 'hearsay-common'
 import {
   type Channel,
   type Env,
@@ -7,7 +7,7 @@ import {
   type Message,
   type PeerId,
   SWIM_TAGS,
-} from 'hearsay/protocols'
+} from 'hearsay/unstable'
 import { type Gate, GatedEnv } from './gated-env.ts'
 
 /** Describes the threads of a simulated process. */

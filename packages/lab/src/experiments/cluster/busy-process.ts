@@ -1,4 +1,4 @@
-import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/protocols'
+import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/unstable'
 
 /**
  * A CPU-starved process: incoming messages wait in a FIFO queue, and each takes a fixed service time. Timers fire

@@ -1,4 +1,4 @@
-import type { MembershipEvent } from 'hearsay/protocols'
+import type { MembershipEvent } from 'hearsay/unstable'
 import { indexOf, type SwimCluster } from './swim-cluster.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { type Channel, type Env, type Message, type PeerId, type TimerId, WrappedEnv } from 'hearsay/protocols'
+import { type Channel, type Env, type Message, type PeerId, type TimerId, WrappedEnv } from 'hearsay/unstable'
 
 /** Blocks a process: while the gate is closed, the process neither sends nor receives. */
 export interface Gate {

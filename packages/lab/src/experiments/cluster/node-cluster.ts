@@ -1,13 +1,12 @@
 import { HearsayError, type HearsayNode } from 'hearsay'
 import type { BaseNode, Plugin } from 'hearsay/plugins'
-import type { Simulation } from 'hearsay/sim'
 import {
   type VirtualNetwork,
   virtualNetwork,
   type VirtualNetworkOptions,
   type VirtualNodeOptions,
 } from 'hearsay/testing'
-import type { SerfEvent } from 'hearsay/protocols'
+import type { SerfEvent, Simulation } from 'hearsay/unstable'
 import { type MembershipLayers, nodeName } from '../../layers/membership.ts'
 
 /** The options that all nodes of a cluster share. */

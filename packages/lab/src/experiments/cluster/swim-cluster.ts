@@ -3,17 +3,19 @@ import {
   BARE_VERSIONS,
   type Env,
   type Layer,
+  type LayerFactory,
   type MembershipEvent,
   type MemberView,
+  type NetworkOptions,
+  type SimNode,
   type Swim,
   swimOptions,
-} from 'hearsay/protocols'
-import type { LayerFactory, NetworkOptions, SimNode } from 'hearsay/sim'
+} from 'hearsay/unstable'
+import { introduce } from '../../layers/introduce.ts'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { mountSwim } from '../../layers/membership.ts'
 import type { Gate } from './gated-env.ts'
 import { GatedProcess } from './gated-process.ts'
-import { introduce } from '../../layers/introduce.ts'
 
 /** Options of a {@link SwimCluster}. */
 export interface SwimClusterOptions {

@@ -1,6 +1,5 @@
-import { randomInt } from 'hearsay/internal/base'
-import type { Env, PeerId, PeerSampler } from 'hearsay/protocols'
-import type { Simulation } from 'hearsay/sim'
+import { randomInt } from 'hearsay-common'
+import type { Env, PeerId, PeerSampler, Simulation } from 'hearsay/unstable'
 
 /** Returns a sampler that picks one peer uniformly from all other simulated nodes, including crashed ones. */
 export function uniformPeerSampler(sim: Simulation, env: Env): PeerSampler {

@@ -1,4 +1,4 @@
-import { Rng } from 'hearsay/internal/base'
+import { Rng } from 'hearsay-common'
 
 const CIRCLE = 0x100000000
 /** A point is one number, its position times this plus its node, so that a typed array can sort it. */

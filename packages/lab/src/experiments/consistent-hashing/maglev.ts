@@ -1,4 +1,4 @@
-import { encodeUtf8, SipHash } from 'hearsay/internal/base'
+import { encodeUtf8, SipHash } from 'hearsay-common'
 
 /** The key of go-maglev, whose tables are the test vectors. */
 const HASH = new SipHash(Uint8Array.of(0xbe, 0xba, 0xfe, 0xca, 0xef, 0xbe, 0xad, 0xde, 0, 0, 0, 0, 0, 0, 0, 0))

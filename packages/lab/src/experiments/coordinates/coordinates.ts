@@ -1,10 +1,10 @@
-import { Rng } from 'hearsay/internal/base'
-import { DIMENSIONS } from 'hearsay/protocols'
+import { Rng } from 'hearsay-common'
+import { DIMENSIONS } from 'hearsay/unstable'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { quantile, proportionOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
-import { circle, grid, type RttMatrix, line, scattered, split } from './topologies.ts'
 import { errorsOf, settle } from './settle.ts'
+import { circle, grid, type RttMatrix, line, scattered, split } from './topologies.ts'
 
 const SEEDS = 100
 const RADIUS = 0.1

@@ -1,6 +1,6 @@
 import type { Coordinate } from 'hearsay'
-import { randomInt } from 'hearsay/internal/base'
-import { distance, origin, Vivaldi } from 'hearsay/protocols'
+import { randomInt } from 'hearsay-common'
+import { distance, origin, Vivaldi } from 'hearsay/unstable'
 import type { RttMatrix } from './topologies.ts'
 
 const CYCLES = 1000

@@ -1,4 +1,4 @@
-import { normal } from 'hearsay/internal/base'
+import { normal } from 'hearsay-common'
 
 /** A symmetric matrix of the true round-trip time between each pair of nodes, in seconds. */
 export type RttMatrix = readonly Float64Array[]

@@ -1,9 +1,8 @@
-import { decodeUtf8, encodeUtf8 } from 'hearsay/internal/base'
-import type { Swim, Versions } from 'hearsay/protocols'
-import type { Simulation, Wire } from 'hearsay/sim'
+import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
+import type { Simulation, Swim, Versions, Wire } from 'hearsay/unstable'
+import { introduce } from '../../layers/introduce.ts'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { mountSwim, nodeName } from '../../layers/membership.ts'
-import { introduce } from '../../layers/introduce.ts'
 import { type FlipTarget, BitFlipWire } from './bit-flip-wire.ts'
 
 /** The index of the member that updates its metadata. */

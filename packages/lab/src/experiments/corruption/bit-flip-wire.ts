@@ -1,6 +1,5 @@
-import { encodeUtf8, randomInt } from 'hearsay/internal/base'
-import { type Alive, type Message, type Packet, PACKET, SWIM_TAGS } from 'hearsay/protocols'
-import type { Wire } from 'hearsay/sim'
+import { encodeUtf8, randomInt } from 'hearsay-common'
+import { type Alive, type Message, PACKET, type Packet, SWIM_TAGS, type Wire } from 'hearsay/unstable'
 
 /** Selects the datagram and the bit to flip. */
 export interface FlipTarget {

@@ -1,4 +1,4 @@
-import { BARE_VERSIONS, type Versions } from 'hearsay/protocols'
+import { BARE_VERSIONS, type Versions } from 'hearsay/unstable'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { maxOf, meanOf, proportionOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'

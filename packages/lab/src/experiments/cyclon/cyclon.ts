@@ -1,12 +1,12 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import type { CyclonOptions } from '../../protocols/cyclon/options.ts'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { yieldToEventLoop } from '../measure.ts'
 import { toUndirected, clustering, deadShare, inDegrees, meanPath } from '../overlay/graph.ts'
+import { growAndSettle } from '../overlay/grow-and-settle.ts'
 import { standardDeviation, shareNearMean } from '../overlay/moments.ts'
 import { CYCLE_MS, type CyclonNode, cyclonFactory } from '../overlay/overlay-nodes.ts'
 import { OverlayRun } from '../overlay/overlay-run.ts'
-import { growAndSettle } from '../overlay/grow-and-settle.ts'
 
 const NODES = 10_000
 const MIN_NODES = 400

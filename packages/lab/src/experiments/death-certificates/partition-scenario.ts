@@ -1,5 +1,5 @@
 import type { StoreOptions } from 'hearsay'
-import { type Env, MemoryStorage, STORE_PROTOCOL, StoreReplica } from 'hearsay/protocols'
+import { type Env, MemoryStorage, STORE_PROTOCOL, StoreReplica } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { uniformPeerSampler } from '../cluster/uniform-peer-sampler.ts'
 

@@ -1,6 +1,6 @@
 import { CassandraPhiAccrual } from 'hearsay'
-import { EndpointGossip, type EndpointGossipOptions, ENDPOINT_PROTOCOL, type PeerId } from 'hearsay/protocols'
-import type { NetworkOptions } from 'hearsay/sim'
+import { ENDPOINT_PROTOCOL, EndpointGossip, type EndpointGossipOptions } from 'hearsay-extras/unstable'
+import type { NetworkOptions, PeerId } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 
 /** Options for {@link EndpointCluster}. */

@@ -1,5 +1,5 @@
-import type { EndpointEvent } from 'hearsay/protocols'
-import type { NetworkOptions } from 'hearsay/sim'
+import type { EndpointEvent } from 'hearsay-extras/unstable'
+import type { NetworkOptions } from 'hearsay/unstable'
 import type { Experiment, Measurements, RunContext } from '../experiment.ts'
 import { maxOf, meanOf, quantile } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'

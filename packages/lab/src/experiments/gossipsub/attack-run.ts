@@ -1,18 +1,14 @@
-import { deriveSeed, Rng, sampleItems } from 'hearsay/internal/base'
+import { deriveSeed, Rng, sampleItems } from 'hearsay-common'
 import {
-  type Channel,
-  type Env,
   GossipSub,
   type GossipSubConfig,
-  type Message,
-  type PeerId,
   peerScoreOptions,
   PUBSUB_TAGS,
   type Rpc,
   topicScoreOptions,
   unsignedPolicy,
-  WrappedEnv,
-} from 'hearsay/protocols'
+} from 'hearsay-extras/unstable'
+import { type Channel, type Env, type Message, type PeerId, WrappedEnv } from 'hearsay/unstable'
 import { quantile } from '../measure.ts'
 import { linkLatency, randomLinks, TOPIC, TopicNet } from './topic-net.ts'
 

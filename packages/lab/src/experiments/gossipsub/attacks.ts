@@ -1,4 +1,4 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import type { Claim, Experiment, Measurement, RunContext } from '../experiment.ts'
 import { yieldToEventLoop } from '../measure.ts'
 import { type Attack, ATTACK_SETUP, type AttackRun, runAttack } from './attack-run.ts'

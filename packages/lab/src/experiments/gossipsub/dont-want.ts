@@ -1,5 +1,5 @@
-import { deriveSeed, randomInt, Rng } from 'hearsay/internal/base'
-import type { GossipSubConfig } from 'hearsay/protocols'
+import { deriveSeed, randomInt, Rng } from 'hearsay-common'
+import type { GossipSubConfig } from 'hearsay-extras/unstable'
 import type { Experiment, Measurement, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, quantile } from '../measure.ts'
 import { linkLatency, randomLinks, TopicNet } from './topic-net.ts'

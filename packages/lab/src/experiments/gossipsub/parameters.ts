@@ -1,15 +1,14 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import {
   GossipSub,
   GOSSIPSUB_DEFAULTS,
-  gossipSubOptions,
   type GossipSubOptions,
-  type PeerId,
+  gossipSubOptions,
   PUBSUB_TAGS,
-  RecordingEnv,
   type Rpc,
   subnets,
-} from 'hearsay/protocols'
+} from 'hearsay-extras/unstable'
+import { type PeerId, RecordingEnv } from 'hearsay/unstable'
 import type { Experiment, Measurement, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, proportionOf } from '../measure.ts'
 import { TOPIC } from './topic-net.ts'

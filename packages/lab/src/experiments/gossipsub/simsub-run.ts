@@ -1,5 +1,5 @@
-import { deriveSeed, Rng, sampleItems } from 'hearsay/internal/base'
-import type { GossipSubConfig } from 'hearsay/protocols'
+import { deriveSeed, Rng, sampleItems } from 'hearsay-common'
+import type { GossipSubConfig } from 'hearsay-extras/unstable'
 import { quantile } from '../measure.ts'
 import { linkLatency, randomLinks, TopicNet } from './topic-net.ts'
 

@@ -1,5 +1,5 @@
-import { deriveSeed } from 'hearsay/internal/base'
-import type { GossipSubConfig } from 'hearsay/protocols'
+import { deriveSeed } from 'hearsay-common'
+import type { GossipSubConfig } from 'hearsay-extras/unstable'
 import type { Experiment, Measurement, RunContext } from '../experiment.ts'
 import { yieldToEventLoop } from '../measure.ts'
 import { simsubClaims } from './simsub-claims.ts'

@@ -1,20 +1,23 @@
-import { deriveSeed, randomFloat, randomInt, Rng } from 'hearsay/internal/base'
+import { deriveSeed, randomFloat, randomInt, Rng } from 'hearsay-common'
 import {
-  type Channel,
-  type Env,
   GossipSub,
   type GossipSubConfig,
-  type Layer,
-  type Message,
-  type PeerId,
   PUBSUB_PROTOCOL,
   type Rpc,
   sizeOfRpc,
-  type TopicMessageEvent,
   unsignedPolicy,
+} from 'hearsay-extras/unstable'
+import {
+  type Channel,
+  type Env,
+  type Layer,
+  type Message,
+  type NetworkOptions,
+  type PeerId,
+  type Simulation,
+  type TopicMessageEvent,
   WrappedEnv,
-} from 'hearsay/protocols'
-import type { NetworkOptions, Simulation } from 'hearsay/sim'
+} from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 
 /** The topic used by all these experiments. */

@@ -1,4 +1,4 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import type { Measurement, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, meanOf } from '../measure.ts'
 import { toUndirected, clustering, inDegrees, meanPath, oneSidedLinks } from '../overlay/graph.ts'

@@ -1,4 +1,4 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import { type CyclonNode, cyclonFactory, type HyParViewNode, hyParViewFactory } from '../overlay/overlay-nodes.ts'
 import { OverlayRun } from '../overlay/overlay-run.ts'
 import type { SettledOverlays } from './setup.ts'

@@ -1,10 +1,10 @@
-import { deriveSeed } from 'hearsay/internal/base'
-import type { HyParViewViews } from 'hearsay/protocols'
+import { deriveSeed } from 'hearsay-common'
+import type { HyParViewViews } from 'hearsay/unstable'
 import type { AgedPeer } from '../../protocols/cyclon/messages.ts'
 import type { RunContext } from '../experiment.ts'
+import { growAndSettle } from '../overlay/grow-and-settle.ts'
 import { cyclonFactory, hyParViewFactory, copyViews } from '../overlay/overlay-nodes.ts'
 import { OverlayRun } from '../overlay/overlay-run.ts'
-import { growAndSettle } from '../overlay/grow-and-settle.ts'
 
 /** The view of every node after both overlays have settled. All measurements start from this snapshot. */
 export interface SettledOverlays {

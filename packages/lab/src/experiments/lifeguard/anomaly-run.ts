@@ -1,6 +1,6 @@
 import type { SwimOptions } from 'hearsay'
-import { shuffle } from 'hearsay/internal/base'
-import type { NetworkOptions } from 'hearsay/sim'
+import { shuffle } from 'hearsay-common'
+import type { NetworkOptions } from 'hearsay/unstable'
 import { BlockedProcess } from '../cluster/blocked-process.ts'
 import { GatedProcess } from '../cluster/gated-process.ts'
 import { indexOf, type GateFactory, SwimCluster } from '../cluster/swim-cluster.ts'

@@ -1,4 +1,4 @@
-import { dynamicSuspicionMs, retransmitLimit, suspicionTimeoutMs } from 'hearsay/protocols'
+import { dynamicSuspicionMs, retransmitLimit, suspicionTimeoutMs } from 'hearsay/unstable'
 
 /** From memberlist's suspicion_test.go (k 3, min 2 s, max 30 s): confirmations, seconds elapsed, seconds remaining. */
 const REMAINING: readonly (readonly [number, number, number])[] = [

@@ -1,5 +1,5 @@
-import { deriveSeed } from 'hearsay/internal/base'
-import type { NetworkOptions } from 'hearsay/sim'
+import { deriveSeed } from 'hearsay-common'
+import type { NetworkOptions } from 'hearsay/unstable'
 import { yieldToEventLoop } from '../measure.ts'
 import { type Anomaly, type AnomalyOutcome, type Blocking, runAnomaly } from './anomaly-run.ts'
 import { type VariantName, VARIANTS } from './variants.ts'

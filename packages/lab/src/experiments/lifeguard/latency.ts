@@ -1,5 +1,5 @@
 import type { SwimOptions } from 'hearsay'
-import { randomInt } from 'hearsay/internal/base'
+import { randomInt } from 'hearsay-common'
 import { firstEventTimes } from '../cluster/first-event-times.ts'
 import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
 import { type AnomalousCluster, createSettledCluster } from './anomaly-run.ts'

@@ -1,4 +1,4 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import type { Experiment, Measurement, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, quantile } from '../measure.ts'
 import { lifeguardClaims } from './claims.ts'

@@ -1,5 +1,5 @@
 import { PROFILES } from 'hearsay'
-import { TIMER } from 'hearsay/protocols'
+import { TIMER } from 'hearsay/unstable'
 import type { ThreadModel } from '../cluster/blocked-process.ts'
 
 /** Timers that the probing thread waits on. */

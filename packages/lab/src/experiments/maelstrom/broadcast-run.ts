@@ -1,8 +1,7 @@
-import { randomFloat, randomInt } from 'hearsay/internal/base'
-import type { Env, Layer } from 'hearsay/protocols'
-import type { PublicationEvent } from '../../protocols/repair/events.ts'
-import type { Latency, Simulation } from 'hearsay/sim'
+import { randomFloat, randomInt } from 'hearsay-common'
+import type { Env, Latency, Layer, Simulation } from 'hearsay/unstable'
 import { createSimulation } from '../../layers/layer-cluster.ts'
+import type { PublicationEvent } from '../../protocols/repair/events.ts'
 import { StableLatency } from './stable-latency.ts'
 
 /** A node that serves Maelstrom's `broadcast` workload. */

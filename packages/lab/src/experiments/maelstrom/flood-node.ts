@@ -1,4 +1,4 @@
-import type { Env, Message, PeerId } from 'hearsay/protocols'
+import type { Env, Message, PeerId } from 'hearsay/unstable'
 import type { BroadcastNode } from './broadcast-run.ts'
 
 interface Flood extends Message {

@@ -1,5 +1,5 @@
-import { deriveSeed, ln } from 'hearsay/internal/base'
-import type { Latency, Simulation } from 'hearsay/sim'
+import { deriveSeed, ln } from 'hearsay-common'
+import type { Latency, Simulation } from 'hearsay/unstable'
 import type { Experiment, Measurement, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, maxOf, meanOf, quantile } from '../measure.ts'
 import { type BroadcastOutcome, type BroadcastPlan, runBroadcast } from './broadcast-run.ts'

@@ -1,4 +1,4 @@
-import { randomInt } from 'hearsay/internal/base'
+import { randomInt } from 'hearsay-common'
 
 /** An overlay as a directed graph: the neighbors of each live node. */
 export type Links = ReadonlyMap<number, readonly number[]>

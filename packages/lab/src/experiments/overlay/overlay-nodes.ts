@@ -1,4 +1,4 @@
-import { HyParView, HYPARVIEW_PROTOCOL, type HyParViewOptions, type HyParViewViews } from 'hearsay/protocols'
+import { HyParView, HYPARVIEW_PROTOCOL, type HyParViewOptions, type HyParViewViews } from 'hearsay/unstable'
 import type { MountLayers } from '../../layers/layer-cluster.ts'
 import { Cyclon } from '../../protocols/cyclon/cyclon.ts'
 import type { AgedPeer } from '../../protocols/cyclon/messages.ts'

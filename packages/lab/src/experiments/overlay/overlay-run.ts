@@ -1,6 +1,14 @@
-import { randomInt, shuffle } from 'hearsay/internal/base'
-import type { ConnectionEvent, DeliveredEvent, Dissemination, LayerEvent, PeerId, PeerSampler } from 'hearsay/protocols'
-import type { LayerFactory, Simulation } from 'hearsay/sim'
+import { randomInt, shuffle } from 'hearsay-common'
+import type {
+  ConnectionEvent,
+  DeliveredEvent,
+  Dissemination,
+  LayerEvent,
+  LayerFactory,
+  PeerId,
+  PeerSampler,
+  Simulation,
+} from 'hearsay/unstable'
 import { LayerCluster, type MountLayers } from '../../layers/layer-cluster.ts'
 import type { Links } from './graph.ts'
 

@@ -1,6 +1,6 @@
 import { type AccrualDetector, AkkaPhiAccrual, PhiAccrual } from 'hearsay'
-import { log10UpperTail } from 'hearsay/internal/base'
-import { ArrivalWindow } from 'hearsay/protocols'
+import { log10UpperTail } from 'hearsay-common'
+import { ArrivalWindow } from 'hearsay/unstable'
 import type { Claim, Experiment, Measurements, RunContext } from '../experiment.ts'
 import { near } from './claims.ts'
 import { silenceUntil } from './silence.ts'

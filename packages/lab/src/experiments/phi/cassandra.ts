@@ -1,5 +1,5 @@
 import { CassandraPhiAccrual } from 'hearsay'
-import { deriveSeed, randomFloat, Rng } from 'hearsay/internal/base'
+import { deriveSeed, randomFloat, Rng } from 'hearsay-common'
 import type { Experiment, Measurements, RunContext } from '../experiment.ts'
 import { near } from './claims.ts'
 import { silenceUntil } from './silence.ts'

@@ -1,5 +1,5 @@
 import { PhiAccrual } from 'hearsay'
-import { deriveSeed, normal, Rng } from 'hearsay/internal/base'
+import { deriveSeed, normal, Rng } from 'hearsay-common'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, proportionOf } from '../measure.ts'
 

@@ -1,4 +1,4 @@
-import { ln, normal, randomFloat } from 'hearsay/internal/base'
+import { ln, normal, randomFloat } from 'hearsay-common'
 
 /** The statistical parameters of a link that carries heartbeats. */
 export interface WanMoments {

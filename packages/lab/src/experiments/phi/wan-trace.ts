@@ -1,5 +1,5 @@
 import { PhiAccrual } from 'hearsay'
-import { deriveSeed, Rng } from 'hearsay/internal/base'
+import { deriveSeed, Rng } from 'hearsay-common'
 import type { Claim, Experiment, Measurements, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, meanOf, proportionOf } from '../measure.ts'
 import { near } from './claims.ts'

@@ -1,5 +1,5 @@
 import { PhiAccrual } from 'hearsay'
-import { deriveSeed, log10UpperTail, normal, randomFloat, Rng } from 'hearsay/internal/base'
+import { deriveSeed, log10UpperTail, normal, randomFloat, Rng } from 'hearsay-common'
 import type { Experiment, Measurements, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, proportionOf } from '../measure.ts'
 import { near } from './claims.ts'

@@ -1,5 +1,5 @@
 import { PROFILES, type SwimOptions } from 'hearsay'
-import { pushPullIntervalMs, retransmitLimit, suspicionTimeoutMs, swimOptions } from 'hearsay/protocols'
+import { pushPullIntervalMs, retransmitLimit, suspicionTimeoutMs, swimOptions } from 'hearsay/unstable'
 import { type Conditions, LATENCIES_PER_PROBE, MAX_PROBE_INTERVAL_MS, type Targets } from './conditions.ts'
 
 /** Candidate settings, as overrides of the LAN profile. */

@@ -1,4 +1,4 @@
-import { ln, randomFloat, randomInt, Rng } from 'hearsay/internal/base'
+import { ln, randomFloat, randomInt, Rng } from 'hearsay-common'
 import type { DynamicCluster } from './dynamic-cluster.ts'
 
 /**

@@ -1,5 +1,4 @@
-import type { SerfEvent, SerfMember } from 'hearsay/protocols'
-import type { Simulation } from 'hearsay/sim'
+import type { SerfEvent, SerfMember, Simulation } from 'hearsay/unstable'
 import { nodeIndex } from '../../layers/membership.ts'
 import type { NodeModel } from './conditions.ts'
 import { PendingEvent } from './pending-event.ts'

@@ -1,11 +1,11 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import type { Measurement } from '../experiment.ts'
 import { meanOf } from '../measure.ts'
 import type { Conditions } from './conditions.ts'
-import type { TrialWorkload, TrialResult, TrialSpec } from './trial.ts'
-import type { TrialRunner } from './trial-pool.ts'
-import type { NodeSettings } from './processes.ts'
 import { quantileOf, rateOf } from './order-statistics.ts'
+import type { NodeSettings } from './processes.ts'
+import type { TrialRunner } from './trial-pool.ts'
+import type { TrialWorkload, TrialResult, TrialSpec } from './trial.ts'
 
 /** The measured performance of some settings, with confidence intervals. */
 export interface Performance {

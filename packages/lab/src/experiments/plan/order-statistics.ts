@@ -1,4 +1,4 @@
-import { Z95 } from 'hearsay/internal/base'
+import { Z95 } from 'hearsay-common'
 import type { Measurement } from '../experiment.ts'
 import { quantile } from '../measure.ts'
 

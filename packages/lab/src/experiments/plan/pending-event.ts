@@ -1,4 +1,4 @@
-import type { SerfEvent } from 'hearsay/protocols'
+import type { SerfEvent } from 'hearsay/unstable'
 
 /** Tracks an event that each of a set of members is expected to emit. */
 export class PendingEvent {

@@ -1,6 +1,5 @@
+import { normal, randomFloat, Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { normal } from '../../../../hearsay/src/base/normal.ts'
-import { Rng, randomFloat } from '../../../../hearsay/src/base/rng.ts'
 import type { Measurement } from '../experiment.ts'
 import { predictNext, predictQuantile } from './prediction.ts'
 

@@ -1,17 +1,18 @@
 import type { AccrualOptions, NodeOptions, SwimOptions } from 'hearsay'
+import { deriveSeed } from 'hearsay-common'
 import {
   coordinateCodec,
   Coordinates,
+  type NetworkOptions,
   type PeerId,
   SERF_VERSIONS,
   type SerfEvent,
+  type Simulation,
   swimOptions,
-} from 'hearsay/protocols'
-import { deriveSeed } from 'hearsay/internal/base'
-import type { NetworkOptions, Simulation } from 'hearsay/sim'
+} from 'hearsay/unstable'
+import { introduce } from '../../layers/introduce.ts'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { type MembershipLayers, mountMembership, nodeIndex, nodeName } from '../../layers/membership.ts'
-import { introduce } from '../../layers/introduce.ts'
 import { NodeCluster, type SerfListener } from '../cluster/node-cluster.ts'
 
 /** The settings of every node, as plain data that can be sent to a thread. */

@@ -1,11 +1,11 @@
 import type { SwimOptions } from 'hearsay'
-import { deriveSeed, randomFloat, randomInt } from 'hearsay/internal/base'
-import { pushPullIntervalMs, swimOptions } from 'hearsay/protocols'
+import { deriveSeed, randomFloat, randomInt } from 'hearsay-common'
+import { pushPullIntervalMs, swimOptions } from 'hearsay/unstable'
 import { nodeIndex } from '../../layers/membership.ts'
-import type { PendingEvent } from './pending-event.ts'
 import { Churn, spareSlots } from './churn.ts'
 import { type Conditions, modelFor, type NodeModel } from './conditions.ts'
 import { type DeathKind, DynamicCluster } from './dynamic-cluster.ts'
+import type { PendingEvent } from './pending-event.ts'
 import type { NodeSettings } from './processes.ts'
 
 /** The number of failures and user events in one trial. */

@@ -1,4 +1,4 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import type { Measurement, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, minOf, meanOf } from '../measure.ts'
 import { HEALED_MESSAGES, isHealed } from '../overlay/is-healed.ts'

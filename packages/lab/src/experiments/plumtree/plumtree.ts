@@ -1,4 +1,4 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { yieldToEventLoop } from '../measure.ts'
 import { FAILED_HEALING, FAILED_RIGHT_AFTER, plumtreeClaims } from './claims.ts'

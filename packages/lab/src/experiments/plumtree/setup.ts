@@ -1,4 +1,4 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import {
   HyParView,
   HYPARVIEW_PROTOCOL,
@@ -7,12 +7,12 @@ import {
   PLUMTREE_PROTOCOL,
   type PlumtreeCounters,
   type PlumtreeOptions,
-} from 'hearsay/protocols'
+} from 'hearsay/unstable'
 import type { RunContext } from '../experiment.ts'
-import { CYCLE_MS, hyParViewFactory, copyViews } from '../overlay/overlay-nodes.ts'
-import { OverlayRun } from '../overlay/overlay-run.ts'
 import { growAndSettle } from '../overlay/grow-and-settle.ts'
 import { withCycles } from '../overlay/no-shuffle-env.ts'
+import { CYCLE_MS, hyParViewFactory, copyViews } from '../overlay/overlay-nodes.ts'
+import { OverlayRun } from '../overlay/overlay-run.ts'
 
 /** A node that runs Plumtree on HyParView. */
 export interface PlumtreeNode {

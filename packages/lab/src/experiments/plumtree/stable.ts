@@ -1,5 +1,5 @@
-import { deriveSeed } from 'hearsay/internal/base'
-import type { PlumtreeOptions } from 'hearsay/protocols'
+import { deriveSeed } from 'hearsay-common'
+import type { PlumtreeOptions } from 'hearsay/unstable'
 import type { Measurement, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, maxOf, meanOf } from '../measure.ts'
 import { hyParViewFactory } from '../overlay/overlay-nodes.ts'

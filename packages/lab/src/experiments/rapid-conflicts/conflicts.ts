@@ -1,4 +1,4 @@
-import { randomInt } from 'hearsay/internal/base'
+import { randomInt } from 'hearsay-common'
 
 /** Rapid's watermarks: a subject is unstable from `low` reports, and stable from `high` reports. */
 export interface Watermarks {

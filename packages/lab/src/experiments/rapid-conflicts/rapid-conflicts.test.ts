@@ -1,5 +1,5 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../../../hearsay/src/base/rng.ts'
 import { countConflicts } from './conflicts.ts'
 import { exactConflicts } from './exact-conflicts.ts'
 import { rapidConflicts } from './rapid-conflicts.ts'

@@ -1,4 +1,4 @@
-import { deriveSeed, Rng } from 'hearsay/internal/base'
+import { deriveSeed, Rng } from 'hearsay-common'
 import type { Claim, Experiment, Measurement, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, maxOf, proportionOf } from '../measure.ts'
 import { countConflicts, type Watermarks } from './conflicts.ts'

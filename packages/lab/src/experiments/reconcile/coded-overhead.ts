@@ -1,6 +1,6 @@
-import { deriveSeed } from 'hearsay/internal/base'
-import { CodedSymbols, DifferenceDecoder } from 'hearsay/protocols'
-import { CodedSet, ItemSet } from 'hearsay/reconcile'
+import { deriveSeed } from 'hearsay-common'
+import { CodedSet, ItemSet } from 'hearsay-extras/reconcile'
+import { CodedSymbols, DifferenceDecoder } from 'hearsay-extras/unstable'
 import { RandomItems } from './random-items.ts'
 
 /** Large differences are measured to a resolution of 1/2000. */

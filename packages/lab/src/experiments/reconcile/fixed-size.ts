@@ -1,4 +1,4 @@
-import { Rng } from 'hearsay/internal/base'
+import { Rng } from 'hearsay-common'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { quantile, proportionOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'

@@ -1,4 +1,4 @@
-import { randomInt } from 'hearsay/internal/base'
+import { randomInt } from 'hearsay-common'
 
 /** The shape of a fixed-size invertible Bloom lookup table (IBLT). */
 export interface FixedTable {

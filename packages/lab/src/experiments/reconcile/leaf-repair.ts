@@ -1,4 +1,4 @@
-import type { ItemSet } from 'hearsay/reconcile'
+import type { ItemSet } from 'hearsay-extras/reconcile'
 
 /** A node of a binary tree over the id space. Each depth has 2^depth nodes, in id order. */
 interface TreePosition {

@@ -1,10 +1,10 @@
-import { AnyResponder, CodedSet, MerkleInitiator } from 'hearsay/reconcile'
+import { AnyResponder, CodedSet, MerkleInitiator } from 'hearsay-extras/reconcile'
 import type { Claim, Experiment, Measurements, RunContext } from '../experiment.ts'
 import { maxOf, meanOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
 import { repairByLeaves } from './leaf-repair.ts'
-import { runReconciliation } from './run-reconciliation.ts'
 import { ReplicaPair } from './replica-pair.ts'
+import { runReconciliation } from './run-reconciliation.ts'
 
 const PARTITIONS = 1_000_000
 /** Cassandra's tree depth, which gives 32,768 leaves. */

@@ -1,6 +1,6 @@
-import { Rng } from 'hearsay/internal/base'
-import { ID_BYTES } from 'hearsay/protocols'
-import type { Item } from 'hearsay/reconcile'
+import { Rng } from 'hearsay-common'
+import type { Item } from 'hearsay-extras/reconcile'
+import { ID_BYTES } from 'hearsay-extras/unstable'
 
 const WORDS = ID_BYTES / 4
 

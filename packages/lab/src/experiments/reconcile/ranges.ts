@@ -1,9 +1,9 @@
-import { RangeInitiator, RangeResponder, type Reconciler } from 'hearsay/reconcile'
+import { RangeInitiator, RangeResponder, type Reconciler } from 'hearsay-extras/reconcile'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { maxOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
-import { runReconciliation } from './run-reconciliation.ts'
 import { ReplicaPair } from './replica-pair.ts'
+import { runReconciliation } from './run-reconciliation.ts'
 
 /** Set sizes range from 2^5 to 2^MAX_LOG items. */
 const MAX_LOG = 17

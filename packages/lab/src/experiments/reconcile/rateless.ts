@@ -1,10 +1,10 @@
-import { AnyResponder, CodedSet, RatelessInitiator } from 'hearsay/reconcile'
+import { AnyResponder, CodedSet, RatelessInitiator } from 'hearsay-extras/reconcile'
 import type { Claim, Experiment, Measurements, RunContext } from '../experiment.ts'
 import { maxOf, meanOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
 import { codedOverhead } from './coded-overhead.ts'
-import { runReconciliation } from './run-reconciliation.ts'
 import { ReplicaPair } from './replica-pair.ts'
+import { runReconciliation } from './run-reconciliation.ts'
 import { trieBytes } from './trie-bytes.ts'
 
 interface Overhead {

@@ -1,5 +1,5 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../../../hearsay/src/base/rng.ts'
 import { evaluateClaims } from '../evaluate-claims.ts'
 import { codedOverhead } from './coded-overhead.ts'
 import { isDecodable } from './fixed-table.ts'

@@ -1,5 +1,5 @@
-import { deriveSeed, randomInt, Rng } from 'hearsay/internal/base'
-import { type Item, ItemSet } from 'hearsay/reconcile'
+import { deriveSeed, randomInt, Rng } from 'hearsay-common'
+import { type Item, ItemSet } from 'hearsay-extras/reconcile'
 import { RandomItems } from './random-items.ts'
 
 /** Two replicas of the same keys, one of which can be made to miss some writes. */

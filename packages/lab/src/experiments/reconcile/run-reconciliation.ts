@@ -1,4 +1,4 @@
-import { type Initiator, Reconciler, type Responder } from 'hearsay/reconcile'
+import { type Initiator, Reconciler, type Responder } from 'hearsay-extras/reconcile'
 
 /** Exchanges messages until the initiator knows the difference between the two sets. */
 export function runReconciliation(initiator: Initiator, responder: Responder): Reconciler {

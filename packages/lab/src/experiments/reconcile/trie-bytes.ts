@@ -1,5 +1,5 @@
-import { childBounds, childOf, CHILDREN, ID_BYTES, ROOT, type TreeNode } from 'hearsay/protocols'
-import type { ItemSet } from 'hearsay/reconcile'
+import type { ItemSet } from 'hearsay-extras/reconcile'
+import { childBounds, childOf, CHILDREN, ID_BYTES, ROOT, type TreeNode } from 'hearsay-extras/unstable'
 
 /**
  * Returns the bytes needed to heal a replica as Ethereum nodes do: request each differing Patricia trie node by its

@@ -51,8 +51,7 @@ export const demersLayer: Experiment = {
   source: DEMERS_SOURCE,
   parameters: {
     sites: DEMERS_NODES,
-    layer:
-      'packages/hearsay/src/features/rumor/protocol, options evaluateAt "cycle-start", phase "in-step", bodies "at-once"',
+    layer: 'packages/extras/src/rumor/protocol, options evaluateAt "cycle-start", phase "in-step", bodies "at-once"',
     network: 'latencies of 5 to 20 % of a cycle, so that every contact completes within its cycle',
     traffic: 'rumor transmissions in requests and responses per site, not counting empty pulls',
     runs: '100 to 150; 800 for blind, coin, k = 1',

@@ -17,7 +17,7 @@ export const fewestTransmissions: Experiment = {
     'Karp, Schindelhauer, Shenker, Vöcking: Randomized rumor spreading, FOCS 2000 (the baseline); Demers et al., PODC 1987, section 1.4 (feedback, counter)',
   parameters: {
     nodes: NODES,
-    layer: 'packages/hearsay/src/features/rumor/protocol, push-pull, feedback-counter, payloads on request',
+    layer: 'packages/extras/src/rumor/protocol, push-pull, feedback-counter, payloads on request',
     transmissions: 'rumor ids in requests and responses, needed or not; a response omits the ids in its request',
     'not counted': 'feedback, which repeats each id once, and requests without any ids',
     runs: `${RUNS} with k = 4, the default; ${FEWER_RUNS} for the other settings`,

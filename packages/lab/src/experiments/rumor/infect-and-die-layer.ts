@@ -36,7 +36,7 @@ export const infectAndDieLayer: Experiment = {
   source: `${INFECT_AND_DIE_SOURCE}; Guerraoui, Kuznetsov, Monti, Pavlovič, Seredinschi: Scalable Byzantine reliable broadcast, DISC 2019, section 3 (Murmur)`,
   parameters: {
     nodes: INFECT_NODES,
-    layer: 'packages/hearsay/src/features/rumor/protocol, stop "infect-and-die"; Murmur: fanoutDistribution "poisson"',
+    layer: 'packages/extras/src/rumor/protocol, stop "infect-and-die"; Murmur: fanoutDistribution "poisson"',
     network: 'constant latency',
     runs: `${RUNS} per fan-out`,
     bands: 'those of 2,000 runs, or four standard errors of these runs if that is wider',

@@ -36,7 +36,7 @@ export const medianCounterLayer: Experiment = {
   parameters: {
     nodes: '2^10 and 2^12, complete graph',
     layer:
-      'packages/hearsay/src/features/rumor/protocol, stop "median-counter", evaluateAt "cycle-start", phase "in-step", bodies "at-once"',
+      'packages/extras/src/rumor/protocol, stop "median-counter", evaluateAt "cycle-start", phase "in-step", bodies "at-once"',
     'cut-off': `${SILENT_WITHIN} log2 n cycles`,
     sent: 'rumor transmissions in requests and responses, needed or not',
     runs: `${RUNS[10]} at 2^10, ${RUNS[12]} at 2^12; ${LIMITED_RUNS} each with and without a call limit at ${LIMITED_NODES}`,

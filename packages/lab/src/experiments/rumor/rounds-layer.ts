@@ -1,8 +1,8 @@
-import type { RumorMode } from 'hearsay/protocols'
+import type { RumorMode } from 'hearsay-extras/unstable'
 import { pushRoundsBounds } from '../../population/index.ts'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { fourStandardErrors, meanOfRuns, RumorRepeater, type RumorSeries } from './repeat-rumors.ts'
 import { FANOUT_ROUNDS, ROUNDS, ROUNDS_SOURCE, SENT, SPREAD_MODES } from '../spreading/rounds-figures.ts'
+import { fourStandardErrors, meanOfRuns, RumorRepeater, type RumorSeries } from './repeat-rumors.ts'
 
 /** The standard deviation of rounds per run, by mode, from pilot runs. */
 const DEVIATION: Readonly<Record<RumorMode, number>> = { push: 1.3, pull: 1.33, 'push-pull': 0.5 }
@@ -18,7 +18,7 @@ export const roundsLayer: Experiment = {
   source: ROUNDS_SOURCE,
   parameters: {
     nodes: SIZES.join(', '),
-    layer: 'packages/hearsay/src/features/rumor/protocol, stop "no-end", evaluateAt "cycle-start", phase "in-step"',
+    layer: 'packages/extras/src/rumor/protocol, stop "no-end", evaluateAt "cycle-start", phase "in-step"',
     end: 'the cycle in which the last node is informed; transmissions are counted until then',
     runs: `${RUNS['1e3']} with 1,000 nodes, ${RUNS['1e4']} with 10,000`,
     bands: 'those of 2,000 runs of the model, or four standard errors of these runs if that is wider',

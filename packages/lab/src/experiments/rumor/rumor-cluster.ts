@@ -1,18 +1,21 @@
-import { randomFloat, randomInt } from 'hearsay/internal/base'
+import { randomFloat, randomInt } from 'hearsay-common'
 import {
-  type DeliveredEvent,
-  type Env,
-  type PeerId,
-  type PeerSampler,
   Rumor,
+  RUMOR_PROTOCOL,
+  RUMOR_TAGS,
   type RumorFeedback,
   type RumorMessage,
   type RumorOptions,
-  RUMOR_PROTOCOL,
-  RUMOR_TAGS,
+} from 'hearsay-extras/unstable'
+import {
+  type DeliveredEvent,
+  type Env,
+  type Latency,
+  type PeerId,
+  type PeerSampler,
+  type Simulation,
   UniformSampler,
-} from 'hearsay/protocols'
-import type { Latency, Simulation } from 'hearsay/sim'
+} from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { rumorSize } from './rumor-size.ts'
 import { TappedEnv } from './tapped-env.ts'

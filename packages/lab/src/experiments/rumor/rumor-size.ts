@@ -1,4 +1,4 @@
-import { RUMOR_TAGS, type RumorMessage } from 'hearsay/protocols'
+import { RUMOR_TAGS, type RumorMessage } from 'hearsay-extras/unstable'
 
 /**
  * Returns the nominal size of a rumor message: an 8-byte header, 9 bytes per id, and 5 more for hops, age and counter.

@@ -1,5 +1,5 @@
-import { deriveSeed } from 'hearsay/internal/base'
-import { RUMOR_TAGS, type RumorOptions } from 'hearsay/protocols'
+import { deriveSeed } from 'hearsay-common'
+import { RUMOR_TAGS, type RumorOptions } from 'hearsay-extras/unstable'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, proportionOf } from '../measure.ts'
 import { DEMERS_SOURCE } from '../spreading/demers-tables.ts'
@@ -43,8 +43,7 @@ export const spatialLayer: Experiment = {
   source: DEMERS_SOURCE.replace('section 1.4, tables 1-3', 'section 3, tables 4-5'),
   parameters: {
     map: `${MAP.first} and ${SECOND} sites on two continents joined by one link; the paper's topology is not published, so only trends are compared`,
-    layer:
-      'packages/hearsay/src/features/rumor/protocol, push-pull, stop "no-end", payloads on request: rounds of anti-entropy',
+    layer: 'packages/extras/src/rumor/protocol, push-pull, stop "no-end", payloads on request: rounds of anti-entropy',
     peers: 'WeightedSampler with the paper’s sorted-list distribution',
     'compare traffic': 'accepted calls that cross the link, per cycle',
     'update traffic': 'payloads that cross the link, per rumor',

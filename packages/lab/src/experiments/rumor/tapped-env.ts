@@ -1,4 +1,5 @@
-import { type Channel, type Env, type PeerId, type RumorMessage, WrappedEnv } from 'hearsay/protocols'
+import type { RumorMessage } from 'hearsay-extras/unstable'
+import { type Channel, type Env, type PeerId, WrappedEnv } from 'hearsay/unstable'
 
 /** Inspects an outgoing rumor message and returns whether to send it. */
 export type Tap = (message: RumorMessage) => boolean

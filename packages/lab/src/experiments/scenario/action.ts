@@ -1,6 +1,6 @@
+import { integerInRange, list, object } from 'hearsay-common'
 import { MAX_PAYLOAD_BYTES } from 'hearsay/internal'
-import { integerInRange, list, object } from 'hearsay/internal/base'
-import { STORE_DEFAULTS } from 'hearsay/protocols'
+import { STORE_DEFAULTS } from 'hearsay/unstable'
 import { oneOf, rejectUnknownFields } from './reject-unknown-fields.ts'
 
 /** The fields of every action. Times are in virtual milliseconds. */

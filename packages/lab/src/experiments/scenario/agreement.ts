@@ -1,5 +1,4 @@
-import type { Swim } from 'hearsay/protocols'
-import type { SimNode, Simulation } from 'hearsay/sim'
+import type { SimNode, Simulation, Swim } from 'hearsay/unstable'
 
 /** A simulated cluster whose member tables can be read. */
 export interface ObservedCluster {

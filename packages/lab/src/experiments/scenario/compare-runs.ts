@@ -1,4 +1,4 @@
-import type { Comparison, Difference, TraceMode } from 'hearsay/sim'
+import type { Comparison, Difference, TraceMode } from 'hearsay/unstable'
 import type { ScenarioRun } from './scenario-run.ts'
 
 /**

@@ -1,4 +1,4 @@
-import type { Simulation } from 'hearsay/sim'
+import type { Simulation } from 'hearsay/unstable'
 import { describe, expect, it } from 'vitest'
 import { readScenario } from './read-scenario.ts'
 import { ScenarioRun } from './scenario-run.ts'

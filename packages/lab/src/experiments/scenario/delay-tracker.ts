@@ -1,4 +1,4 @@
-import type { SimNode } from 'hearsay/sim'
+import type { SimNode } from 'hearsay/unstable'
 
 /** The distribution of a delay, over all pairs of an item and a node that should learn of it. */
 export interface Delays {

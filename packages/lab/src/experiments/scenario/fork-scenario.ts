@@ -1,9 +1,9 @@
-import { deriveSeed } from 'hearsay/internal/base'
-import { type Moment, type Share, failureRate } from 'hearsay/sim'
+import { deriveSeed } from 'hearsay-common'
+import { failureRate, type Moment, type Share } from 'hearsay/unstable'
 import { ExperimentOptionError } from '../option-error.ts'
 import { runInSteps } from './run-in-steps.ts'
-import type { Scenario } from './scenario.ts'
 import { ScenarioRun } from './scenario-run.ts'
+import type { Scenario } from './scenario.ts'
 
 /** Options of {@link forkScenario}. */
 export interface ForkScenarioOptions {

@@ -1,5 +1,4 @@
-import { swimOptions } from 'hearsay/protocols'
-import type { Fault } from 'hearsay/sim'
+import { type Fault, swimOptions } from 'hearsay/unstable'
 import type { Scenario } from './scenario.ts'
 
 /** Covers the program, the recorded member events and the young generation. */

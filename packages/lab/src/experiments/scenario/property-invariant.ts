@@ -1,4 +1,4 @@
-import { eventually, type Invariant, type Simulation } from 'hearsay/sim'
+import { eventually, type Invariant, type Simulation } from 'hearsay/unstable'
 import type { AgreementChecker } from './agreement.ts'
 import type { EventualAgreement, Incident, ScenarioProperty } from './property.ts'
 

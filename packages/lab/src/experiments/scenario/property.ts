@@ -1,4 +1,4 @@
-import { integerInRange, list, object } from 'hearsay/internal/base'
+import { integerInRange, list, object } from 'hearsay-common'
 import { oneOf, rejectUnknownFields } from './reject-unknown-fields.ts'
 
 /** The incidents that nodes can report. A `false-death` is a death reported for a node that is up. */

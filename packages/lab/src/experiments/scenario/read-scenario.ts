@@ -1,5 +1,5 @@
+import { errorMessage, OptionError } from 'hearsay-common'
 import { type Document, isCollection, isScalar, LineCounter, parseDocument } from 'yaml'
-import { errorMessage, OptionError } from 'hearsay/internal/base'
 import { ExperimentOptionError } from '../option-error.ts'
 import { checkScenario, isValidationError } from './check-scenario.ts'
 import type { Scenario } from './scenario.ts'

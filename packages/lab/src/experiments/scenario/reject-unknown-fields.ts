@@ -1,4 +1,4 @@
-import { formatValue, nearest } from 'hearsay/internal/base'
+import { formatValue, nearest } from 'hearsay-common'
 
 /** The characters of an unknown name that an error repeats. */
 const MAX_SHOWN = 80

@@ -1,7 +1,7 @@
-import type { Moment, TraceMode } from 'hearsay/sim'
+import type { Moment, TraceMode } from 'hearsay/unstable'
 import { runInSteps } from './run-in-steps.ts'
-import type { Scenario } from './scenario.ts'
 import { type ScenarioOutcome, ScenarioRun } from './scenario-run.ts'
+import type { Scenario } from './scenario.ts'
 
 /** Options of {@link runScenario}. */
 export interface RunScenarioOptions {

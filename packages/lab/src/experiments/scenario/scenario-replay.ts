@@ -1,5 +1,4 @@
-import { swimOptions } from 'hearsay/protocols'
-import { createReplayFile, NETWORK_DEFAULTS, parseReplayFile, type ReplayFile } from 'hearsay/sim'
+import { createReplayFile, NETWORK_DEFAULTS, parseReplayFile, type ReplayFile, swimOptions } from 'hearsay/unstable'
 import { ExperimentOptionError } from '../option-error.ts'
 import { checkScenario, isValidationError, SCENARIO_KEYS } from './check-scenario.ts'
 import type { Scenario } from './scenario.ts'

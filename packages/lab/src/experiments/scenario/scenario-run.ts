@@ -1,13 +1,20 @@
-import type { MembershipEvent } from 'hearsay/protocols'
-import { applySchedule, type Fault, InvariantError, type SimNode, type Simulation, type TraceMode } from 'hearsay/sim'
+import {
+  applySchedule,
+  type Fault,
+  InvariantError,
+  type MembershipEvent,
+  type SimNode,
+  type Simulation,
+  type TraceMode,
+} from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { nodeIndex } from '../../layers/membership.ts'
-import { NodeCluster } from '../cluster/node-cluster.ts'
 import { preformedNodes } from '../../layers/preformed-node.ts'
+import { NodeCluster } from '../cluster/node-cluster.ts'
 import { AgreementChecker, type ObservedCluster } from './agreement.ts'
 import { type Delays, DelayTracker, runningExcept } from './delay-tracker.ts'
-import type { Incident } from './property.ts'
 import { toInvariant } from './property-invariant.ts'
+import type { Incident } from './property.ts'
 import type { Scenario } from './scenario.ts'
 import { type Deliveries, type EventSpread, Workload } from './workload.ts'
 

@@ -1,6 +1,6 @@
-import { type ShrinkCase, type ShrinkOptions, type ShrinkResult, type ShrinkRun, shrinkSteps } from 'hearsay/sim'
-import type { Scenario } from './scenario.ts'
+import { type ShrinkCase, type ShrinkOptions, type ShrinkResult, type ShrinkRun, shrinkSteps } from 'hearsay/unstable'
 import { ScenarioRun } from './scenario-run.ts'
+import type { Scenario } from './scenario.ts'
 
 /** The result of {@link shrinkScenario}. */
 export interface ShrunkScenario {
@@ -36,7 +36,7 @@ export async function shrinkScenario(
   return { scenario: smaller(scenario, shrunk), shrunk }
 }
 
-/** Like `shrink()` from `hearsay/sim`, for asynchronous runs. */
+/** Like `shrink()` from `hearsay/unstable`, for asynchronous runs. */
 async function shrinkAsync(
   failing: ShrinkCase,
   options: Omit<ShrinkOptions, 'run'>,

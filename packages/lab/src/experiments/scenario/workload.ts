@@ -1,5 +1,5 @@
 import { type HearsayNode, HearsayError, type ReplicatedStore, type Topic } from 'hearsay'
-import type { Simulation } from 'hearsay/sim'
+import type { Simulation } from 'hearsay/unstable'
 import { nodeName } from '../../layers/membership.ts'
 import type { NodeCluster } from '../cluster/node-cluster.ts'
 import { ID_BYTES, type ScenarioAction } from './action.ts'

@@ -1,12 +1,12 @@
-import { deriveSeed, randomInt, Rng } from 'hearsay/internal/base'
-import { type Message, type PeerId, RecordingEnv } from 'hearsay/protocols'
+import { deriveSeed, randomInt, Rng } from 'hearsay-common'
+import { type Message, type PeerId, RecordingEnv } from 'hearsay/unstable'
 import type { KeyChangedEvent } from '../../protocols/scuttlebutt/events.ts'
 import type { ScuttlebuttMessage } from '../../protocols/scuttlebutt/messages.ts'
 import type { ScuttlebuttOptions } from '../../protocols/scuttlebutt/options.ts'
 import { Scuttlebutt } from '../../protocols/scuttlebutt/scuttlebutt.ts'
 import { findDisagreement } from './agreement.ts'
-import { WriteHistory } from './write-history.ts'
 import { scuttlebuttSize } from './size-of.ts'
+import { WriteHistory } from './write-history.ts'
 
 /** One step of a schedule. Indexes are taken modulo the number of choices. */
 export type Step =

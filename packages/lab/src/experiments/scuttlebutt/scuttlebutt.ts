@@ -1,4 +1,4 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, minOf } from '../measure.ts'
 import { scuttlebuttClaims } from './claims.ts'

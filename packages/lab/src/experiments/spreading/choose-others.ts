@@ -1,4 +1,4 @@
-import { randomInt } from 'hearsay/internal/base'
+import { randomInt } from 'hearsay-common'
 
 /** Fills `out` with distinct random members of 0 … n − 1, excluding `self`. `n` must be greater than `out.length`. */
 export function chooseOthers(random: () => number, n: number, self: number, out: number[]): void {

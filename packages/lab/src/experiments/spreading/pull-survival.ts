@@ -1,4 +1,4 @@
-import { deriveSeed, exp, ln, Rng } from 'hearsay/internal/base'
+import { deriveSeed, exp, ln, Rng } from 'hearsay-common'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import type { Figure } from '../figure.ts'
 import { yieldToEventLoop, meanOf } from '../measure.ts'

@@ -1,5 +1,5 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../../../hearsay/src/base/rng.ts'
 import type { RunContext } from '../experiment.ts'
 import { chooseOthers } from './choose-others.ts'
 import { infectAndDie } from './infect-and-die.ts'

@@ -1,8 +1,8 @@
-import { deriveSeed, exp, Rng } from 'hearsay/internal/base'
+import { deriveSeed, exp, Rng } from 'hearsay-common'
 import type { Measurement } from '../experiment.ts'
 import { yieldToEventLoop, maxOf, meanOf } from '../measure.ts'
-import { meanOfRandom, meanOfRoundRobin, randomFirstDetection, randomWait } from './probing-models.ts'
 import { ProbeLog } from './probe-log.ts'
+import { meanOfRandom, meanOfRoundRobin, randomFirstDetection, randomWait } from './probing-models.ts'
 
 /** The group sizes for which detection is timed. */
 export const GROUPS = [8, 16, 32, 56, 128, 1000] as const

@@ -8,7 +8,7 @@ import {
   Swim,
   SWIM_TAGS,
   swimOptions,
-} from 'hearsay/protocols'
+} from 'hearsay/unstable'
 
 /** A member's state and incarnation, as carried by a message or stored by a node. */
 export interface MemberAssertion {

@@ -1,4 +1,4 @@
-import { randomInt } from 'hearsay/internal/base'
+import { randomInt } from 'hearsay-common'
 
 /**
  * Samples the first detection period in SWIM's analytical model (section 3.1), where each member probes one random peer

@@ -8,16 +8,16 @@ import {
   type LayerEvent,
   type MembershipEvent,
   type Message,
-  packet,
-  type Packet,
   PACKET,
+  type Packet,
+  packet,
   type PeerId,
   SWIM_TAGS,
   type SwimMessage,
   TIMER,
   type TimerId,
   WrappedEnv,
-} from 'hearsay/protocols'
+} from 'hearsay/unstable'
 import { nodeName } from '../../layers/membership.ts'
 
 /** The protocol variants compared in section 5.3 of the paper. */

@@ -1,5 +1,5 @@
 import type { SwimOptions } from 'hearsay'
-import { ln, log10 } from 'hearsay/internal/base'
+import { ln, log10 } from 'hearsay-common'
 import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
 import { PAPER_SWIM } from './load.ts'
 

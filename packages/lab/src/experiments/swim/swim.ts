@@ -1,12 +1,12 @@
 import type { SwimOptions } from 'hearsay'
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed } from 'hearsay-common'
 import type { Experiment, Measurement, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, maxOf, minOf, meanOf, quantile, proportionOf } from '../measure.ts'
-import { countLawViolations, countRuleViolations } from './override-rules.ts'
 import { swimClaims } from './claims.ts'
 import { CRASHES, GROUPS, measureDetection, measureWorstWaits } from './detection.ts'
 import { expectedLoad, measureMessageLoad, shareBelowFive, slope } from './load.ts'
 import { membersSeen } from './lossy-join.ts'
+import { countLawViolations, countRuleViolations } from './override-rules.ts'
 import { crashOne, paperPeriods, paperSuspicionOptions } from './suspicion.ts'
 
 /** Reproduces the SWIM paper: detection time, load, suspicion, false positives and the override rules. */

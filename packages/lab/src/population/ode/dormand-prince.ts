@@ -1,4 +1,4 @@
-import { exp, ln } from 'hearsay/internal/base'
+import { exp, ln } from 'hearsay-common'
 
 /** Writes dy/dt at time t into `out`. */
 export type Derivative = (t: number, y: Float64Array, out: Float64Array) => void

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
+import { WireError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { WireError } from '../../../../hearsay/src/core/wire-error.ts'
 import {
   compactBlockBytes,
   decodeCompactBlock,

@@ -1,4 +1,5 @@
-import { type CompactForm, type PrefilledItem, WireError } from 'hearsay/protocols'
+import { WireError } from 'hearsay-common'
+import type { CompactForm, PrefilledItem } from 'hearsay-extras/unstable'
 import { BytesReader, compactSizeBytes, writeCompactSize } from './compact-size.ts'
 
 /** The size of a block header. */

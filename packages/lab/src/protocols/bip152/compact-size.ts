@@ -1,4 +1,4 @@
-import { WireError } from 'hearsay/protocols'
+import { WireError } from 'hearsay-common'
 
 /** The length of a CompactSize, indexed by its first byte minus 0xfc. */
 const LENGTHS = [1, 3, 5, 9] as const

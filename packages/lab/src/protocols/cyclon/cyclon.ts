@@ -1,4 +1,4 @@
-import { randomFloat, randomInt } from 'hearsay/internal/base'
+import { randomFloat, randomInt } from 'hearsay-common'
 import {
   type Contacts,
   type Env,
@@ -9,7 +9,7 @@ import {
   type PeerSampler,
   type RuntimeEvent,
   View,
-} from 'hearsay/protocols'
+} from 'hearsay/unstable'
 import { type AgedPeer, CYCLON_TAGS, type CyclonMessage } from './messages.ts'
 import { type CyclonOptions, cyclonOptions } from './options.ts'
 

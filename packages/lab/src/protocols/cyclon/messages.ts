@@ -1,4 +1,4 @@
-import type { Message, PeerId } from 'hearsay/protocols'
+import type { Message, PeerId } from 'hearsay/unstable'
 
 /** The tags of the Cyclon messages. */
 export const CYCLON_TAGS = {

@@ -1,4 +1,4 @@
-import { type NumberRange, OptionError, resolveNumericOptions } from 'hearsay/internal/base'
+import { type NumberRange, OptionError, resolveNumericOptions } from 'hearsay-common'
 
 /**
  * Options for Cyclon. The size defaults come from the comparison in the HyParView paper (section 5.1); the interval is

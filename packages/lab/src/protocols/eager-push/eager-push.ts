@@ -1,12 +1,5 @@
-import {
-  type DeliveredEvent,
-  type Dissemination,
-  type Env,
-  type Layer,
-  MessageHistory,
-  type PeerId,
-  type PeerSampler,
-} from 'hearsay/protocols'
+import { MessageHistory } from 'hearsay-common'
+import type { DeliveredEvent, Dissemination, Env, Layer, PeerId, PeerSampler } from 'hearsay/unstable'
 import { EAGER_PUSH_TAGS, type EagerGossip } from './messages.ts'
 import { type EagerPushOptions, eagerPushOptions } from './options.ts'
 

@@ -1,4 +1,4 @@
-import type { Message } from 'hearsay/protocols'
+import type { Message } from 'hearsay/unstable'
 
 /** The tags of the eager push messages. */
 export const EAGER_PUSH_TAGS = {

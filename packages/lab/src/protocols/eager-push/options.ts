@@ -1,5 +1,5 @@
-import { resolveNumericOptions } from 'hearsay/internal/base'
-import { checkedChannel, type GossipChannel } from 'hearsay/protocols'
+import { resolveNumericOptions } from 'hearsay-common'
+import { checkedChannel, type GossipChannel } from 'hearsay/unstable'
 
 /** Options for eager push. The defaults, not from a paper, flood over datagrams. */
 export interface EagerPushOptions {

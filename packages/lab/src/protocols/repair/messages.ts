@@ -1,4 +1,4 @@
-import type { Message } from 'hearsay/protocols'
+import type { Message } from 'hearsay/unstable'
 
 /** The tags of the broadcast repair messages. */
 export const REPAIR_TAGS = {

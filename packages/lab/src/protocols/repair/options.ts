@@ -1,4 +1,4 @@
-import { type NumberRange, resolveNumericOptions } from 'hearsay/internal/base'
+import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
 
 /**
  * Options for message repair, the anti-entropy protocol that recovers messages missed by a broadcast (Demers et al.

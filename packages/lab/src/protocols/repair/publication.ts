@@ -1,4 +1,4 @@
-import { VarintReader, varintLength, writeVarint } from 'hearsay/internal/base'
+import { varintLength, VarintReader, writeVarint } from 'hearsay-common'
 
 /** A broadcast message with its position in its publisher's sequence. */
 export interface Publication {

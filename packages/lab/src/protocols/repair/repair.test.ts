@@ -1,4 +1,4 @@
-import { type PeerId, RecordingEnv } from 'hearsay/protocols'
+import { type PeerId, RecordingEnv } from 'hearsay/unstable'
 import { expect, it } from 'vitest'
 import { REPAIR_TAGS } from './messages.ts'
 import { BroadcastRepair } from './repair.ts'

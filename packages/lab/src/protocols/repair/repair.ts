@@ -1,4 +1,4 @@
-import { randomFloat } from 'hearsay/internal/base'
+import { randomFloat } from 'hearsay-common'
 import {
   type DeliveredEvent,
   type Dissemination,
@@ -9,7 +9,7 @@ import {
   packetChannel,
   type PeerId,
   type PeerSampler,
-} from 'hearsay/protocols'
+} from 'hearsay/unstable'
 import type { PublicationEvent, PublicationGapEvent } from './events.ts'
 import { LowWaterMark } from './low-water-mark.ts'
 import {

@@ -1,5 +1,4 @@
-import { type PeerId, type PeerSampler, Plumtree, PLUMTREE_PROTOCOL, Stack } from 'hearsay/protocols'
-import { Simulation } from 'hearsay/sim'
+import { type PeerId, type PeerSampler, Plumtree, PLUMTREE_PROTOCOL, Simulation, Stack } from 'hearsay/unstable'
 import { describe, expect, it } from 'vitest'
 import type { RepairEvent } from './events.ts'
 import type { RepairOptions } from './options.ts'

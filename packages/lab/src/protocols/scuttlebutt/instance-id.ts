@@ -1,4 +1,4 @@
-import { randomInt } from 'hearsay/internal/base'
+import { randomInt } from 'hearsay-common'
 
 /** Instance ids per generation, so that two processes with the same generation rarely collide. */
 const PER_GENERATION = 0x100000

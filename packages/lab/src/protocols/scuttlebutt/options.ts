@@ -1,4 +1,4 @@
-import { type NumberRange, OptionError, resolveNumericOptions } from 'hearsay/internal/base'
+import { type NumberRange, OptionError, resolveNumericOptions } from 'hearsay-common'
 
 /**
  * Which updates to send first if not all fit: round-robin across participants (breadth) or one participant at a time

@@ -1,5 +1,5 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../../../hearsay/src/base/rng.ts'
 import type { PeerId } from '../../../../hearsay/src/core/env.ts'
 import { type DigestEntry, SCUTTLEBUTT_TAGS, type ScuttlebuttDeltas } from './messages.ts'
 import type { DeltaOrdering } from './options.ts'

@@ -1,4 +1,4 @@
-import { utf8Length } from 'hearsay/internal/base'
+import { utf8Length } from 'hearsay-common'
 import type { Update } from './messages.ts'
 
 /** The local replica of one participant's map: all updates of one instance up to a version. */

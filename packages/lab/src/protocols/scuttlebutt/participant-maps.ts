@@ -1,5 +1,5 @@
-import { utf8Length } from 'hearsay/internal/base'
-import type { PeerId } from 'hearsay/protocols'
+import { utf8Length } from 'hearsay-common'
+import type { PeerId } from 'hearsay/unstable'
 import { isInstanceId } from './instance-id.ts'
 import type { DeltaGroup, DigestEntry, Update } from './messages.ts'
 import type { ScuttlebuttNumericOptions } from './options.ts'

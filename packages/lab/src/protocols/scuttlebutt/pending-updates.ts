@@ -1,4 +1,4 @@
-import { utf8Length } from 'hearsay/internal/base'
+import { utf8Length } from 'hearsay-common'
 
 /** A FIFO queue of rate-limited updates that keeps only the latest value of each key. */
 export class PendingUpdates {

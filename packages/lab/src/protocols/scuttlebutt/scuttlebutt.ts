@@ -1,5 +1,5 @@
-import { randomFloat } from 'hearsay/internal/base'
-import type { Env, Layer, LayerEvent, MembershipEvent, PeerId, PeerSampler } from 'hearsay/protocols'
+import { randomFloat } from 'hearsay-common'
+import type { Env, Layer, LayerEvent, MembershipEvent, PeerId, PeerSampler } from 'hearsay/unstable'
 import type { ScuttlebuttEvent } from './events.ts'
 import { ScuttlebuttFlowControl } from './flow-control.ts'
 import { isInstanceId, nextInstanceId, instanceId, MAX_GENERATION } from './instance-id.ts'

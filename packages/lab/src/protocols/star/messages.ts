@@ -1,4 +1,4 @@
-import type { Message } from 'hearsay/protocols'
+import type { Message } from 'hearsay/unstable'
 
 /** The tags of the star overlay messages. */
 export const STAR_TAGS = {

@@ -1,4 +1,4 @@
-import { type NumberRange, resolveNumericOptions } from 'hearsay/internal/base'
+import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
 
 /** Options for the star overlay. The defaults are not from a paper; they assume a latency of 100 ms. */
 export interface StarOptions {

@@ -1,5 +1,5 @@
-import { shuffle } from 'hearsay/internal/base'
-import type { Env, Layer, LayerEvent, NeighborEvent, PeerId, PeerSampler } from 'hearsay/protocols'
+import { shuffle } from 'hearsay-common'
+import type { Env, Layer, LayerEvent, NeighborEvent, PeerId, PeerSampler } from 'hearsay/unstable'
 import { STAR_TAGS, type StarMessage } from './messages.ts'
 import { type StarOptions, starOptions } from './options.ts'
 

@@ -1,4 +1,4 @@
-import { relay } from 'hearsay/plugins'
+import { relay } from 'hearsay-extras'
 import { hasProofOfWork, parseTransaction, verifyBlock } from './block.ts'
 
 /** Options for {@link bitcoinRelay}. */

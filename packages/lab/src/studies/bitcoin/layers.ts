@@ -5,7 +5,7 @@ import {
   BATCH_TAGS,
   type BatchEvent,
   BatchRelay,
-} from 'hearsay/protocols'
+} from 'hearsay-extras/unstable'
 import type { LayerCluster, MountLayers } from '../../layers/layer-cluster.ts'
 import { type Graph, randomGraph, staticSampler } from '../../layers/random-graph.ts'
 import { LONG_TIMEOUT_MS, relayNetwork } from '../../layers/relay-network.ts'

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { CassandraPhiAccrual, type HearsayNode, type ReplicatedStore } from 'hearsay'
-import type { EndpointChange, endpointState } from 'hearsay/plugins'
+import type { EndpointChange, endpointState } from 'hearsay-extras'
 
 /** A node with a `region` and the `endpointState()` plugin. */
 export type GossipNode = HearsayNode<[ReturnType<typeof endpointState>]>

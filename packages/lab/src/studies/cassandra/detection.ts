@@ -1,12 +1,6 @@
 import { CassandraPhiAccrual } from 'hearsay'
-import {
-  ENDPOINT_PROTOCOL,
-  ENDPOINT_TAGS,
-  EndpointGossip,
-  type EndpointValueEvent,
-  type PeerId,
-} from 'hearsay/protocols'
-import type { NetworkOptions, Simulation } from 'hearsay/sim'
+import { ENDPOINT_PROTOCOL, ENDPOINT_TAGS, EndpointGossip, type EndpointValueEvent } from 'hearsay-extras/unstable'
+import type { NetworkOptions, PeerId, Simulation } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { createDetector } from './app.ts'
 

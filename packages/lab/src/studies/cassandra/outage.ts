@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { endpointState } from 'hearsay/plugins'
+import { endpointState } from 'hearsay-extras'
 import type { StudyContext, StudyNetwork } from '../study.ts'
 import { type Clock, Database, type GossipNode, type Level, LEVELS, UnavailableError } from './app.ts'
 

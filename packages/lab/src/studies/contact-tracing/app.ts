@@ -1,6 +1,6 @@
 import { createHash, type KeyObject, sign, verify } from 'node:crypto'
 import type { HearsayNode } from 'hearsay'
-import { AnyResponder, AutoInitiator, CodedSet, ItemSet, Reconciler } from 'hearsay/reconcile'
+import { AnyResponder, AutoInitiator, CodedSet, ItemSet, Reconciler } from 'hearsay-extras/reconcile'
 import { BLOCK_BYTES, identifiersOf, intervalOf, ROLLING_PERIOD, rollingStartOf } from './gaen.ts'
 
 /** A person is alerted after this many seconds near people who were later diagnosed. */

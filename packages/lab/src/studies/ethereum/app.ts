@@ -1,13 +1,6 @@
 import { EventEmitter } from 'node:events'
-import {
-  blobs,
-  type Gossipsub,
-  gossipsub,
-  type Plugin,
-  type PluginContext,
-  rpc,
-  type Signatures,
-} from 'hearsay/plugins'
+import { type Gossipsub, gossipsub } from 'hearsay-extras'
+import { blobs, type Plugin, type PluginContext, rpc, type Signatures } from 'hearsay/plugins'
 import { type Duties, hash, pack, sign, unpack, verifyHeader, verifyProof, verifyVote, type Vote } from './messages.ts'
 
 /** Options for {@link beacon}. */

@@ -1,5 +1,5 @@
-import { gossipsub } from 'hearsay/plugins'
-import { subnets } from 'hearsay/protocols'
+import { gossipsub } from 'hearsay-extras'
+import { subnets } from 'hearsay-extras/unstable'
 import type { StudyContext, StudyNetwork } from '../study.ts'
 import { type Beacon, beacon, MESH } from './app.ts'
 import { hash, pack } from './messages.ts'

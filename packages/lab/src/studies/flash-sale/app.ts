@@ -1,5 +1,5 @@
 import { HearsayError, type HearsayNode, LwwMap, type ReplicatedValue, Stock } from 'hearsay'
-import type { clock } from 'hearsay/plugins'
+import type { clock } from 'hearsay-extras'
 
 /** A node that was created with `plugins: [clock({ minMembers })]`. */
 export type ShopNode = HearsayNode<readonly [ReturnType<typeof clock>]>

@@ -1,4 +1,4 @@
-import { clock } from 'hearsay/plugins'
+import { clock } from 'hearsay-extras'
 import type { StudyContext, StudyNetwork } from '../study.ts'
 import { type Purchase, Shop } from './app.ts'
 import { allocateBySketch, followCountdown } from './sketch.ts'

@@ -1,4 +1,4 @@
-import { type Relay, relay } from 'hearsay/plugins'
+import { type Relay, relay } from 'hearsay-extras'
 import { type Gossip, isSignedBy, parseGossip } from './bolt7.ts'
 import { ChannelGraph } from './graph.ts'
 

@@ -1,5 +1,5 @@
 import type { HearsayNode } from 'hearsay'
-import type { endpointState, Mailbox, mailbox } from 'hearsay/plugins'
+import type { endpointState, Mailbox, mailbox } from 'hearsay-extras'
 
 /** A node with the plugins of an edge server. */
 export type EdgeNode = HearsayNode<readonly [ReturnType<typeof mailbox>, ReturnType<typeof endpointState>]>

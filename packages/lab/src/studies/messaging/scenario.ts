@@ -1,4 +1,4 @@
-import { endpointState, mailbox } from 'hearsay/plugins'
+import { endpointState, mailbox } from 'hearsay-extras'
 import type { StudyContext, StudyNetwork } from '../study.ts'
 import { type Chat, type EdgeNode, EdgeServer, Phone, type Routing, type Uplink } from './app.ts'
 import type { Fate, Parameter, User, Workload } from './workload.ts'

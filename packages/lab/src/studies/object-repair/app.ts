@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { HearsayNode } from 'hearsay'
-import { AnyResponder, AutoInitiator, CodedSet, type Item, ItemSet, Reconciler } from 'hearsay/reconcile'
+import { AnyResponder, AutoInitiator, CodedSet, type Item, ItemSet, Reconciler } from 'hearsay-extras/reconcile'
 import { type Bucket, type Content, isUnchanged, type Metadata, type ObjectInfo } from './bucket.ts'
 import {
   type Action,

@@ -1,5 +1,5 @@
 import type { HearsayNode } from 'hearsay'
-import { type RumorPluginOptions, rumor } from 'hearsay/plugins'
+import { rumor, type RumorPluginOptions } from 'hearsay-extras'
 
 /** The language of an item that is meant for the whole country. */
 export const ALL_LANGUAGES = '*'

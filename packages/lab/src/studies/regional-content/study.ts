@@ -1,4 +1,5 @@
-import { type PeerId, RUMOR_PROTOCOL, Rumor, WeightedSampler } from 'hearsay/protocols'
+import { Rumor, RUMOR_PROTOCOL, WeightedSampler } from 'hearsay-extras/unstable'
+import type { PeerId } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import type { Random, Study, StudyContext, StudyNetwork, StudyResult } from '../study.ts'
 import {

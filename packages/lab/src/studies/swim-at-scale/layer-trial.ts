@@ -1,5 +1,4 @@
-import { type MembershipEvent, pushPullIntervalMs, SWIM_TAGS, swimOptions } from 'hearsay/protocols'
-import type { Simulation } from 'hearsay/sim'
+import { type MembershipEvent, pushPullIntervalMs, type Simulation, SWIM_TAGS, swimOptions } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { preformedNodes } from '../../layers/preformed-node.ts'
 import type { Settings } from './settings.ts'

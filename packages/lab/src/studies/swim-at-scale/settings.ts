@@ -1,5 +1,5 @@
 import { PLAIN_SWIM, type SwimOptions } from 'hearsay'
-import { retransmitLimit, suspicionTimeoutMs } from 'hearsay/protocols'
+import { retransmitLimit, suspicionTimeoutMs } from 'hearsay/unstable'
 
 /** Overrides of the `lan` profile, for the `swim` option of a node. */
 export type Settings = Partial<SwimOptions>

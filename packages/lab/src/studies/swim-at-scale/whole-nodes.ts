@@ -1,5 +1,5 @@
 import type { HearsayNode } from 'hearsay'
-import { swimOptions } from 'hearsay/protocols'
+import { swimOptions } from 'hearsay/unstable'
 import type { StudyNetwork } from '../study.ts'
 import { FailureLog } from './app.ts'
 import type { Settings } from './settings.ts'

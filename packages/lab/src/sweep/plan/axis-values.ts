@@ -1,5 +1,5 @@
+import { trimFloatNoise } from 'hearsay-common'
 import { isMap, isScalar, isSeq, type YAMLMap } from 'yaml'
-import { trimFloatNoise } from 'hearsay/internal/base'
 
 /** An invalid value. The caller adds the file and line. */
 export class InvalidValueError extends Error {}

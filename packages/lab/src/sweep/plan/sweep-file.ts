@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs'
+import { errorMessage, nearest } from 'hearsay-common'
 import { isMap, isScalar, LineCounter, type Pair, parseDocument } from 'yaml'
-import { errorMessage, nearest } from 'hearsay/internal/base'
 import { findTask, tasks } from '../tasks/index.ts'
 import { validateValue, type SweepTask } from '../tasks/task.ts'
 import { readAxis, readNumber, readSeeds, type ValueSource, InvalidValueError } from './axis-values.ts'

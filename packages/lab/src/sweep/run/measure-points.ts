@@ -1,4 +1,4 @@
-import { errorMessage } from 'hearsay/internal/base'
+import { errorMessage } from 'hearsay-common'
 import type { SweepPoint } from '../plan/sweep-plan.ts'
 import { measure, type Results, type SweepTask } from '../tasks/task.ts'
 import type { BatchResult } from './backend.ts'

@@ -1,5 +1,5 @@
 import type { SwimOptions } from 'hearsay'
-import { type PeerId, swimOptions } from 'hearsay/protocols'
+import { type PeerId, swimOptions } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { type MembershipLayers, mountMembership } from '../../layers/membership.ts'
 import type { SeedJoinOptions } from '../../protocols/seed-joiner.ts'

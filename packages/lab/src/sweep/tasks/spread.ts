@@ -1,6 +1,5 @@
-import { randomInt } from 'hearsay/internal/base'
-import { SERF_TAGS, type SerfEvent } from 'hearsay/protocols'
-import type { Simulation } from 'hearsay/sim'
+import { randomInt } from 'hearsay-common'
+import { SERF_TAGS, type SerfEvent, type Simulation } from 'hearsay/unstable'
 import { formCluster, msBetween } from './cluster.ts'
 import { CLUSTER_PARAMETERS, type ClusterParameter, clusterOptions } from './shared-parameters.ts'
 import type { ParameterSpec, Results, SweepTask } from './task.ts'

@@ -1,6 +1,5 @@
-import { randomFloat } from 'hearsay/internal/base'
-import type { MembershipEvent } from 'hearsay/protocols'
-import type { Simulation } from 'hearsay/sim'
+import { randomFloat } from 'hearsay-common'
+import type { MembershipEvent, Simulation } from 'hearsay/unstable'
 import { nodeName } from '../../layers/membership.ts'
 import { formCluster, msBetween } from './cluster.ts'
 import { CLUSTER_PARAMETERS, type ClusterParameter, clusterOptions } from './shared-parameters.ts'

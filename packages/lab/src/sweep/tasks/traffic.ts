@@ -1,4 +1,4 @@
-import type { Simulation } from 'hearsay/sim'
+import type { Simulation } from 'hearsay/unstable'
 
 /** The network traffic during a period. Bytes exclude IP and UDP headers. */
 export interface Traffic {

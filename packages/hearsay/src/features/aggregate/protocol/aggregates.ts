@@ -1,5 +1,5 @@
+import { OptionError } from 'hearsay-common'
 import type { LayerEvent } from '../../../core/event.ts'
-import { OptionError } from '../../../base/option-error.ts'
 import { quantileOf } from './buckets.ts'
 import type { Bucket } from './messages.ts'
 

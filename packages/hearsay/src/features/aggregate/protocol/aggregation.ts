@@ -1,13 +1,9 @@
-import { BoundedMap } from '../../../base/bounded-map.ts'
-import { StepLimit } from '../../../base/step-limit.ts'
-import { randomUint48, randomFloat } from '../../../base/rng.ts'
-import { utf8Length } from '../../../base/utf8.ts'
+import { BoundedMap, randomFloat, randomUint48, StepLimit, utf8Length } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
 import type { AggregatedEvent, Aggregates } from './aggregates.ts'
-import { isValidMessage, MAX_NAME_BYTES } from './validate.ts'
 import { Mass } from './mass.ts'
 import {
   AGGREGATION_TAGS,
@@ -18,6 +14,7 @@ import {
   type Share,
 } from './messages.ts'
 import { type AggregationOptions, aggregationOptions } from './options.ts'
+import { isValidMessage, MAX_NAME_BYTES } from './validate.ts'
 
 const TIMER = { cycle: 0, retry: 1 } as const
 /** Retransmissions of an unanswered push per period. */

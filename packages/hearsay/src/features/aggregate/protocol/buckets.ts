@@ -1,5 +1,4 @@
-import { exp } from '../../../base/exponential.ts'
-import { ln } from '../../../base/logarithm.ts'
+import { exp, ln } from 'hearsay-common'
 import type { Bucket } from './messages.ts'
 
 /**

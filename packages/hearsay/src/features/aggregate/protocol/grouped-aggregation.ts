@@ -1,4 +1,4 @@
-import { sampleItems } from '../../../base/rng.ts'
+import { sampleItems } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'

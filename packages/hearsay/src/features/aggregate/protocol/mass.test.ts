@@ -1,6 +1,6 @@
 import fc from 'fast-check'
+import { randomInt, Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { randomInt, Rng } from '../../../base/rng.ts'
 import { Mass } from './mass.ts'
 
 /** Returns the masses of nodes with the values 1, 2, 3… at the start of an epoch. */

@@ -1,6 +1,4 @@
-import { resolveNumericOptions, type Numbers } from '../../../base/numeric-options.ts'
-import { OptionError } from '../../../base/option-error.ts'
-import type { Overrides } from '../../../base/overrides.ts'
+import { type Numbers, OptionError, type Overrides, resolveNumericOptions } from 'hearsay-common'
 
 /** The numeric aggregation options. */
 interface AggregationNumericOptions {

@@ -1,5 +1,5 @@
+import { utf8Length } from 'hearsay-common'
 import { MAX_INDEX } from './buckets.ts'
-import { utf8Length } from '../../../base/utf8.ts'
 import { TOKENS } from './mass.ts'
 import type { AggregationMessage, Bucket, QuantityShare, Share } from './messages.ts'
 

@@ -1,5 +1,4 @@
-import { sameBytes } from '../../../base/bytes.ts'
-import { utf8Length } from '../../../base/utf8.ts'
+import { sameBytes, utf8Length } from 'hearsay-common'
 
 /** Limits on the number and total size of stored parts. No known Alertmanager version sends unknown keys. */
 const MAX_PARTS = 256

@@ -1,5 +1,4 @@
-import { BoundedMap } from '../../../base/bounded-map.ts'
-import { randomFloat } from '../../../base/rng.ts'
+import { BoundedMap, randomFloat } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import type { RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'

@@ -1,7 +1,7 @@
+import { WireError } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import { type Field, FLAG, list, optional, PEER, record, TEXT, UINT } from '../../../core/fields.ts'
 import type { Protocol } from '../../../core/protocol.ts'
-import { WireError } from '../../../core/wire-error.ts'
 
 /** What an invalidation applies to. The position is the number on the wire. */
 export const SCOPES = ['key', 'prefix', 'tag', 'all'] as const

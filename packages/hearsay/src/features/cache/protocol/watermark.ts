@@ -1,5 +1,4 @@
-import { BoundedMap } from '../../../base/bounded-map.ts'
-import { randomUint48 } from '../../../base/rng.ts'
+import { BoundedMap, randomUint48 } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import { type InvalidationEnv, type InvalidationNode, TIMERS } from './context.ts'
 import { INVALIDATION_TAGS, type Reply, type Report } from './messages.ts'

@@ -1,13 +1,10 @@
-import { avalanche } from '../../../base/murmur3.ts'
-import { randomInt } from '../../../base/rng.ts'
-import { StepLimit } from '../../../base/step-limit.ts'
+import { avalanche, randomInt, StepLimit, type Steps } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
-import { backedOff, reducedFanout } from '../../../core/overload.ts'
 import type { RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
+import { backedOff, reducedFanout } from '../../../core/overload.ts'
 import type { MemberGoneEvent, MemberJoinedEvent, Peers } from '../../../core/ports.ts'
 import type { Signatures, Verification } from '../../../core/signatures.ts'
-import type { Steps } from '../../../core/steps.ts'
 import { entryBytes, OwnerState } from './owner-state.ts'
 import {
   BUCKETS,

@@ -1,5 +1,5 @@
+import { randomInt, Rng } from 'hearsay-common'
 import { expect, it } from 'vitest'
-import { randomInt, Rng } from '../../../base/rng.ts'
 import { OwnerState } from './owner-state.ts'
 import type { Delta } from './protocol.ts'
 

@@ -1,4 +1,4 @@
-import { utf8Length } from '../../../base/utf8.ts'
+import { utf8Length } from 'hearsay-common'
 import type { Cursor, Delta, Entry } from './protocol.ts'
 
 /** Beyond this number of tombstones, the older half is discarded. */

@@ -1,5 +1,5 @@
+import { ByteWriter } from 'hearsay-common'
 import type { Signatures, Verification } from '../../../core/signatures.ts'
-import { ByteWriter } from '../../../base/encoding/byte-writer.ts'
 import { entryBytes } from './owner-state.ts'
 import { CHUNK_BYTES, type Cursor, type Delta } from './protocol.ts'
 

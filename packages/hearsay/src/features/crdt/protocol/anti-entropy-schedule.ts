@@ -1,4 +1,4 @@
-import { randomFloat, randomInt } from '../../../base/rng.ts'
+import { randomFloat, randomInt } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import type { ValueSync } from './value-sync.ts'
 

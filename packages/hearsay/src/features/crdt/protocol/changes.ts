@@ -1,7 +1,5 @@
+import { ByteReader, ByteWriter, DecodeError } from 'hearsay-common'
 import type { Signatures } from '../../../core/signatures.ts'
-import { DecodeError } from '../../../base/encoding/decode-error.ts'
-import { ByteReader } from '../../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../../base/encoding/byte-writer.ts'
 import { PieceError, verifyPieces } from './pieces.ts'
 
 /** A delta of a named CRDT, as it is broadcast. */

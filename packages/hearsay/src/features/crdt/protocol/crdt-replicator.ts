@@ -1,18 +1,17 @@
-import { toHex } from '../../../base/hex.ts'
+import { type Steps, toHex } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { ConnectionLostEvent, LayerEvent, UndeliverableEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { DeliveredEvent, MemberGoneEvent, MemberJoinedEvent, PeersFoundEvent } from '../../../core/ports.ts'
-import type { Steps } from '../../../core/steps.ts'
 import type { HybridClock } from '../../../replication/clocks/hybrid-clock.ts'
-import type { Crdt, CrdtState } from './types/crdt.ts'
-import type { CrdtReplica } from './types/replica.ts'
 import { type Change, decodeChanges, encodeChanges } from './changes.ts'
 import type { CrdtReplicatorEvent, ValueProblem } from './events.ts'
 import { type CrdtReplicatorMessage, VALUES_TAGS } from './messages.ts'
 import { type DurableValue, OpenValue, type UntypedValue, VALUE_TIMERS, type ValueHost } from './open-value.ts'
 import type { CrdtReplicatorPorts } from './ports.ts'
 import { SignedReplica } from './signed-replica.ts'
+import type { Crdt, CrdtState } from './types/crdt.ts'
+import type { CrdtReplica } from './types/replica.ts'
 
 /** Local deltas are batched for this long. The delay is imperceptible, and it turns a burst into one message. */
 const BATCH_DELAY_MS = 5

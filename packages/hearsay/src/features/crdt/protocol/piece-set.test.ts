@@ -1,6 +1,6 @@
+import type { ByteReader } from 'hearsay-common'
 import { expect, it } from 'vitest'
 import type { Signatures } from '../../../core/signatures.ts'
-import type { ByteReader } from '../../../base/encoding/byte-reader.ts'
 import { PieceSet } from './piece-set.ts'
 
 const MIB = 1024 * 1024

@@ -1,8 +1,5 @@
-import { toHex } from '../../../base/hex.ts'
+import { ByteReader, ByteWriter, type Steps, toHex } from 'hearsay-common'
 import type { Signatures } from '../../../core/signatures.ts'
-import type { Steps } from '../../../core/steps.ts'
-import { ByteReader } from '../../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../../base/encoding/byte-writer.ts'
 
 const PURPOSE = 'crdt update'
 /** The most pieces that a value holds. */

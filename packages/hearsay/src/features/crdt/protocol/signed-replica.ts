@@ -1,13 +1,10 @@
-import { toHex } from '../../../base/hex.ts'
-import { complete, type Steps } from '../../../core/steps.ts'
+import { ByteReader, ByteWriter, complete, type Steps, toHex } from 'hearsay-common'
 import { MAX_FUTURE_MS } from '../../../replication/clocks/timestamp.ts'
-import { type Crdt, type CrdtState, decodeState, encodeState } from './types/crdt.ts'
-import { CrdtReplica, type CrdtReplicaOptions } from './types/replica.ts'
-import { ByteReader } from '../../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../../base/encoding/byte-writer.ts'
 import type { DeltaBuffer } from './delta-buffer.ts'
 import { type PieceSet, sizeOf } from './piece-set.ts'
 import { encodePieces, MAX_PIECES, type Piece, verifyPieces } from './pieces.ts'
+import { type Crdt, type CrdtState, decodeState, encodeState } from './types/crdt.ts'
+import { CrdtReplica, type CrdtReplicaOptions } from './types/replica.ts'
 
 /** A delta up to this size is repeated in the next piece, which costs about as much as keeping its signature. */
 const MAX_REPEATED_BYTES = 256

@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../../base/bounded-map.ts'
+import { BoundedMap } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import type { ValueProblem } from './events.ts'
 import type { ValueDigest, ValueHeader } from './messages.ts'

@@ -1,11 +1,6 @@
-import { HearsayError } from '../../../base/errors.ts'
-import { randomUint48 } from '../../../base/rng.ts'
-import { sha256 } from '../../../base/sha256.ts'
-import { SipHash } from '../../../base/siphash.ts'
-import { encodeUtf8 } from '../../../base/utf8.ts'
+import { DecodeError, encodeUtf8, HearsayError, randomUint48, SipHash } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { UntypedReplica } from './types/replica.ts'
-import { DecodeError } from '../../../base/encoding/decode-error.ts'
+import { sha256 } from '../../../core/sha256.ts'
 import type { CrdtReplicatorEvent, ValueProblem } from './events.ts'
 import {
   type CrdtReplicatorMessage,
@@ -18,6 +13,7 @@ import {
 } from './messages.ts'
 import { PieceError } from './pieces.ts'
 import type { CrdtReplicatorPorts, ValueJournal } from './ports.ts'
+import type { UntypedReplica } from './types/replica.ts'
 import { type ValuePeer, ValuePeers } from './value-peers.ts'
 
 /** The time allowed for an exchange before it is repeated. It doubles with each try, as a large state takes longer. */

@@ -1,5 +1,4 @@
-import { toHex } from '../../../base/hex.ts'
-import { partitionPoint } from '../../../base/partition-point.ts'
+import { partitionPoint, toHex } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { Peers } from '../../../core/ports.ts'
 import type { Signatures, SignedStatement, Signer, Verification } from '../../../core/signatures.ts'

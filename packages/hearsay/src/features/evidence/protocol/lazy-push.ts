@@ -1,6 +1,4 @@
-import { avalanche } from '../../../base/murmur3.ts'
-import { partitionPoint } from '../../../base/partition-point.ts'
-import { hashText } from '../../../base/text-hash.ts'
+import { avalanche, hashText, partitionPoint } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'

@@ -1,9 +1,6 @@
-import { encodeUtf8 } from '../../../base/utf8.ts'
-import { sameBytes } from '../../../base/bytes.ts'
-import { VarintReader } from '../../../base/varint.ts'
+import { encodeUtf8, sameBytes, VarintReader, WireError } from 'hearsay-common'
 import { type Addresses, BYTES, FLOAT, HASH, record, TEXT } from '../../../core/fields.ts'
 import type { Signatures, SignedStatement, Signer, Verification } from '../../../core/signatures.ts'
-import { WireError } from '../../../core/wire-error.ts'
 
 /** Two statements of one instance that contradict each other. */
 export interface Proof {

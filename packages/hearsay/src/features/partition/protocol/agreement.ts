@@ -1,4 +1,4 @@
-import { hashText } from '../../../base/text-hash.ts'
+import { hashText } from 'hearsay-common'
 import type { Configuration, InstanceId, InstanceRecord } from './messages.ts'
 
 /** The view of other instances that {@link Agreement} needs. */

@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../../base/bounded-map.ts'
+import { BoundedMap } from 'hearsay-common'
 import type { PeerPins } from '../../../core/address-book.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { AgedRecord, EndedInstance, InstanceId, InstanceRecord } from './messages.ts'

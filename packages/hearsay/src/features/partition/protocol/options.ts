@@ -1,6 +1,4 @@
-import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
-import { OptionError } from '../../../base/option-error.ts'
-import type { Overrides } from '../../../base/overrides.ts'
+import { type NumberRange, OptionError, type Overrides, resolveNumericOptions } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import type { PartitionView } from './events.ts'
 

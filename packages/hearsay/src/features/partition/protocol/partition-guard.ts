@@ -1,5 +1,4 @@
-import { randomInt, randomUint48, randomFloat } from '../../../base/rng.ts'
-import { StepLimit } from '../../../base/step-limit.ts'
+import { randomFloat, randomInt, randomUint48, StepLimit } from 'hearsay-common'
 import type { PeerPins } from '../../../core/address-book.ts'
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { LayerEvent, LagEvent } from '../../../core/event.ts'
@@ -10,9 +9,10 @@ import { ConfigurationAgreement } from './agreement.ts'
 import { Departure } from './departure.ts'
 import type { BrokenLink, PartitionGuardEvent, PartitionView, QuorumStatus } from './events.ts'
 import { Healing } from './healing.ts'
-import { highestCounter, isValidPartitionMessage, MAX_SIGHTINGS } from './validate.ts'
+import { type ReturnedMember, InstanceTable } from './instance-table.ts'
 import { type LeaseHolder, Leases } from './leases.ts'
 import { findBrokenLinks, LinkMonitor } from './link-monitor.ts'
+import { mayWrite } from './may-write.ts'
 import {
   type AgedRecord,
   type Configurations,
@@ -24,10 +24,9 @@ import {
   type RepairProgress,
   type Sightings,
 } from './messages.ts'
-import { mayWrite } from './may-write.ts'
 import { type PartitionOptions, partitionOptions, type PartitionSetup } from './options.ts'
-import { type ReturnedMember, InstanceTable } from './instance-table.ts'
 import { RepairRound } from './repair-round.ts'
+import { highestCounter, isValidPartitionMessage, MAX_SIGHTINGS } from './validate.ts'
 
 /** The number of periods within which two connected nodes exchange at least one message, even with heavy loss. */
 const LINK_SILENCE_PERIODS = 10

@@ -1,4 +1,4 @@
-import { toHex } from '../../../base/hex.ts'
+import { toHex } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'

@@ -1,5 +1,4 @@
-import { toHex } from '../../../base/hex.ts'
-import { varintLength, VarintReader, writeVarint } from '../../../base/varint.ts'
+import { toHex, varintLength, VarintReader, writeVarint } from 'hearsay-common'
 
 /**
  * Size of every chunk but the last, in bytes. Chosen so that a chunk and its headers fit in one packet on a connection.

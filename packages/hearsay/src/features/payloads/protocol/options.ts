@@ -1,4 +1,4 @@
-import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
+import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
 
 /** Options for large payload transfers. The defaults are not from the paper. */
 export interface BulkOptions {

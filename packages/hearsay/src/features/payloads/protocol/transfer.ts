@@ -1,5 +1,4 @@
-import { randomInt } from '../../../base/rng.ts'
-import { toHex } from '../../../base/hex.ts'
+import { randomInt, toHex } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import type { ChunkHashes } from './chunk-hashes.ts'
 import { chunkCount, type Manifest, partCount } from './manifest.ts'

@@ -1,6 +1,4 @@
-import { resolveNumericOptions } from '../../../base/numeric-options.ts'
-import { OptionError } from '../../../base/option-error.ts'
-import type { Overrides } from '../../../base/overrides.ts'
+import { OptionError, type Overrides, resolveNumericOptions } from 'hearsay-common'
 
 /** The settings of the statistical test, and of the quarantines that follow from it. */
 export interface ReputationOptions {

@@ -1,5 +1,5 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../../base/rng.ts'
 import { REPUTATION_DEFAULTS } from './options.ts'
 import { Scores } from './scores.ts'
 

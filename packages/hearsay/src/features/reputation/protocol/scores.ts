@@ -1,6 +1,4 @@
-import { BoundedMap } from '../../../base/bounded-map.ts'
-import { exp } from '../../../base/exponential.ts'
-import { ln } from '../../../base/logarithm.ts'
+import { BoundedMap, exp, ln } from 'hearsay-common'
 import type { ReputationOptions } from './options.ts'
 
 /** The evidence against a member in one scope, since its score was last zero. */

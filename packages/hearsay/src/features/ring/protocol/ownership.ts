@@ -1,4 +1,4 @@
-import type { BoundedMap } from '../../../base/bounded-map.ts'
+import type { BoundedMap } from 'hearsay-common'
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { MemberLocation, Peers, QuorumLease } from '../../../core/ports.ts'
 import { type Candidate, candidate, outranks, Placement } from './placement.ts'

@@ -1,7 +1,4 @@
-import { ln } from '../../../base/logarithm.ts'
-import { avalanche, murmur3 } from '../../../base/murmur3.ts'
-import { hashText } from '../../../base/text-hash.ts'
-import { encodeUtf8 } from '../../../base/utf8.ts'
+import { avalanche, encodeUtf8, hashText, ln, murmur3 } from 'hearsay-common'
 
 const SHARD_BITS = 17
 /** The number of shards. With 100 members, a member's share has a standard deviation of 2.8%. */

@@ -1,10 +1,8 @@
-import { sameBytes } from '../../../base/bytes.ts'
+import { sameBytes, type Steps } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { ConnectionLostEvent, LayerEvent, UndeliverableEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { MemberGoneEvent, MemberJoinedEvent, PeersFoundEvent } from '../../../core/ports.ts'
-import type { Steps } from '../../../core/steps.ts'
-import type { StoreOptions } from './replica/options.ts'
 import { type StoreMultiplexerMessage, STORES_TAGS } from './messages.ts'
 import {
   MultiplexedStore,
@@ -12,6 +10,7 @@ import {
   type StoreMultiplexerPorts,
   storeWireId,
 } from './multiplexed-store.ts'
+import type { StoreOptions } from './replica/options.ts'
 import { TIMER_KEYS } from './store-env.ts'
 
 type Event = PeersFoundEvent | MemberJoinedEvent | MemberGoneEvent | ConnectionLostEvent | UndeliverableEvent

@@ -1,5 +1,5 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../../base/rng.ts'
 import type { PeerId } from '../../../core/env.ts'
 import { REPLICA_STATUS } from './messages.ts'
 import { type StorePeer, StorePeers } from './store-peers.ts'

@@ -1,8 +1,8 @@
-import { randomInt, sampleItems } from '../../../base/rng.ts'
+import { randomInt, sampleItems } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import type { MemberLocation, PeerSampler } from '../../../core/ports.ts'
-import type { RemoteRegions } from './replica/regions.ts'
 import { REPLICA_STATUS } from './messages.ts'
+import type { RemoteRegions } from './replica/regions.ts'
 
 /** The members that support stores. */
 export interface StoreMembers extends PeerSampler {

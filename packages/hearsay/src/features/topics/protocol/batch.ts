@@ -1,6 +1,4 @@
-import type { Slab } from '../../../base/slab.ts'
-import { hashText } from '../../../base/text-hash.ts'
-import { VarintReader, varintLength, writeVarint } from '../../../base/varint.ts'
+import { hashText, type Slab, varintLength, VarintReader, writeVarint } from 'hearsay-common'
 import { MAX_SIGNATURE_BYTES } from '../../../core/signatures.ts'
 import type { Batch } from './messages.ts'
 

@@ -1,5 +1,4 @@
-import { resolveNumericOptions } from '../../../base/numeric-options.ts'
-import type { Overrides } from '../../../base/overrides.ts'
+import { type Overrides, resolveNumericOptions } from 'hearsay-common'
 
 /** How long, and up to what size, a node keeps topic messages for subscribers that have missed them. */
 export interface RetentionOptions {

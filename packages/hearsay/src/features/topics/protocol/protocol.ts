@@ -1,4 +1,4 @@
-import { hashText } from '../../../base/text-hash.ts'
+import { hashText, WireError } from 'hearsay-common'
 import {
   BYTES,
   type Field,
@@ -12,7 +12,6 @@ import {
   UINT,
 } from '../../../core/fields.ts'
 import type { Codecs, Protocol } from '../../../core/protocol.ts'
-import { WireError } from '../../../core/wire-error.ts'
 import type { TopicEvent } from './events.ts'
 import {
   type Departures,

@@ -1,4 +1,4 @@
-import { Slab } from '../../../base/slab.ts'
+import { Slab } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import { costOf, joinPayloads, MESSAGE_COST, streamId, WINDOW } from './batch.ts'
 import { isRetryDue, TICK_MS, type TopicContext } from './context.ts'

@@ -1,4 +1,4 @@
-import { SequenceWindow } from '../../../base/sequence-window.ts'
+import { SequenceWindow } from 'hearsay-common'
 
 /** Recognizes the batches of one best-effort stream that have arrived before, however long ago. */
 export class ReplayWindow {

@@ -1,4 +1,4 @@
-import { encodeUtf8 } from '../../../base/utf8.ts'
+import { encodeUtf8 } from 'hearsay-common'
 import type { Signatures, Statement } from '../../../core/signatures.ts'
 import { joinPayloads, lastOf } from './batch.ts'
 import type { Data } from './messages.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
+import { randomFloat, Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng, randomFloat } from '../../../base/rng.ts'
 import { AdaptiveThreshold, type AdaptiveThresholdOptions } from './adaptive-threshold.ts'
 
 /** Elapsed milliseconds, or `undefined` for a false alarm. */

@@ -1,5 +1,4 @@
-import { OptionError } from '../../../base/option-error.ts'
-import { resolveNumericOptions } from '../../../base/numeric-options.ts'
+import { OptionError, resolveNumericOptions } from 'hearsay-common'
 
 /** Options for {@link AdaptiveThreshold}. The defaults are not from a paper. */
 export interface AdaptiveThresholdOptions {

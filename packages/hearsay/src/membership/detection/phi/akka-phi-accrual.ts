@@ -1,4 +1,4 @@
-import { resolveNumericOptions } from '../../../base/numeric-options.ts'
+import { resolveNumericOptions } from 'hearsay-common'
 import { COUNT, MS, POSITIVE_MS, THRESHOLD } from './limits.ts'
 import { logisticPhi } from './logistic-tail.ts'
 import { NormalAccrual } from './normal-accrual.ts'

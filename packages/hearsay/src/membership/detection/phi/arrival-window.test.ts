@@ -1,6 +1,6 @@
 import fc from 'fast-check'
+import { randomFloat, Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng, randomFloat } from '../../../base/rng.ts'
 import { ArrivalWindow } from './arrival-window.ts'
 
 function momentsOf(values: readonly number[]): { mean: number; variance: number } {

@@ -1,4 +1,4 @@
-import { Column } from '../../../base/columns.ts'
+import { Column } from 'hearsay-common'
 
 /** Below this fraction of its peak, the running sum is dominated by rounding error and is recomputed. */
 const RECOMPUTE_RATIO = 1e-6

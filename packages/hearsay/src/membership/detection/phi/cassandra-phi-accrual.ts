@@ -1,8 +1,7 @@
-import { LOG10_E } from '../../../base/logarithm.ts'
-import { resolveNumericOptions } from '../../../base/numeric-options.ts'
+import { LOG10_E, resolveNumericOptions } from 'hearsay-common'
 import type { AccrualDetector } from './accrual-detector.ts'
-import { ArrivalWindow } from './arrival-window.ts'
 import { ArrivalTracker } from './arrival-tracker.ts'
+import { ArrivalWindow } from './arrival-window.ts'
 import { COUNT, MS, POSITIVE_MS, THRESHOLD } from './limits.ts'
 import { LocalPauseGuard } from './local-pause-guard.ts'
 

@@ -1,4 +1,4 @@
-import type { NumberRange } from '../../../base/numeric-options.ts'
+import type { NumberRange } from 'hearsay-common'
 
 /** The range of a φ threshold. Above 1000, no failure would ever be detected. */
 export const THRESHOLD: NumberRange = { min: 1e-3, max: 1000 }

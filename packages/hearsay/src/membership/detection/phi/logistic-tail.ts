@@ -1,5 +1,4 @@
-import { exp } from '../../../base/exponential.ts'
-import { ln1p, LOG10_E } from '../../../base/logarithm.ts'
+import { exp, ln1p, LOG10_E } from 'hearsay-common'
 
 /**
  * Returns -log10 of the logistic approximation of the normal upper tail at `z`, as in Akka and Pekko: the tail is e/(1

@@ -1,5 +1,4 @@
-import { log10UpperTail } from '../../../base/normal-tail.ts'
-import { resolveNumericOptions } from '../../../base/numeric-options.ts'
+import { log10UpperTail, resolveNumericOptions } from 'hearsay-common'
 import { COUNT, MS, POSITIVE_MS, THRESHOLD } from './limits.ts'
 import { NormalAccrual } from './normal-accrual.ts'
 

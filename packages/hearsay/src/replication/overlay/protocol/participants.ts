@@ -1,4 +1,4 @@
-import { randomInt } from '../../../base/rng.ts'
+import { randomInt } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'

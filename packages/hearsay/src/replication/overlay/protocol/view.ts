@@ -1,4 +1,4 @@
-import { randomInt, shuffle } from '../../../base/rng.ts'
+import { randomInt, shuffle } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 
 /** A small set of peers that supports random sampling. Operations scan the list, which is fast at this size. */

@@ -1,4 +1,4 @@
-import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
+import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
 
 /** Options for the rendezvous layer. The defaults are not from a paper. */
 export interface RendezvousOptions {

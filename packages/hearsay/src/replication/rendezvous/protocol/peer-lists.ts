@@ -1,5 +1,4 @@
-import { toHex } from '../../../base/hex.ts'
-import { BoundedMap } from '../../../base/bounded-map.ts'
+import { BoundedMap, toHex } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 
 /** The lists that a tracker stores: the peers registered for each interest, with their expiry times. */

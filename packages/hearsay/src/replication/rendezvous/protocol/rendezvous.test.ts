@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { sha256 } from '../../../base/sha256.ts'
+import { sha256 } from '../../../core/sha256.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { PeersFoundEvent } from '../../../core/ports.ts'

@@ -1,6 +1,4 @@
-import { BoundedMap } from '../../../base/bounded-map.ts'
-import { toHex } from '../../../base/hex.ts'
-import { sampleItems } from '../../../base/rng.ts'
+import { BoundedMap, sampleItems, toHex } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
@@ -12,10 +10,6 @@ import type {
   PeerSearch,
   PeersFoundEvent,
 } from '../../../core/ports.ts'
-import { PeerLists } from './peer-lists.ts'
-import { MemberSweep, type SearchHost } from './peer-search.ts'
-import { TrackerSet } from './tracker-set.ts'
-import { lostTrackers, type MissingMembers } from './witness.ts'
 import {
   MAX_NAMES,
   RENDEZVOUS_TAGS,
@@ -26,6 +20,10 @@ import {
   type RendezvousPeers,
 } from './messages.ts'
 import { type RendezvousOptions, rendezvousOptions } from './options.ts'
+import { PeerLists } from './peer-lists.ts'
+import { MemberSweep, type SearchHost } from './peer-search.ts'
+import { TrackerSet } from './tracker-set.ts'
+import { lostTrackers, type MissingMembers } from './witness.ts'
 
 /** One of this node's interests and the trackers that it is registered with. */
 interface Registration {

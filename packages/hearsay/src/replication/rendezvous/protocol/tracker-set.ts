@@ -1,5 +1,4 @@
-import { SipHash } from '../../../base/siphash.ts'
-import { encodeUtf8 } from '../../../base/utf8.ts'
+import { encodeUtf8, SipHash } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 
 /**

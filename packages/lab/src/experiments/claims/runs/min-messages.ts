@@ -1,4 +1,4 @@
-import { Rng } from 'hearsay/internal/base'
+import { Rng } from 'hearsay-common'
 import { SynchronousSpread } from '../../spreading/synchronous-spread.ts'
 import type { LedgerCheck } from '../ledger-entry.ts'
 import { exactly } from './figures.ts'

@@ -1,4 +1,4 @@
-import { deriveSeed, exp, randomInt, Rng } from 'hearsay/internal/base'
+import { deriveSeed, exp, randomInt, Rng } from 'hearsay-common'
 import type { Measurement } from '../../experiment.ts'
 import { meanOf } from '../../measure.ts'
 import type { LedgerCheck } from '../ledger-entry.ts'

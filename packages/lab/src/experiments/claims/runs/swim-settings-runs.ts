@@ -1,5 +1,5 @@
 import { PROFILES } from 'hearsay'
-import { suspicionTimeoutMs } from 'hearsay/protocols'
+import { suspicionTimeoutMs } from 'hearsay/unstable'
 import type { LedgerCheck } from '../ledger-entry.ts'
 import { exactly } from './figures.ts'
 

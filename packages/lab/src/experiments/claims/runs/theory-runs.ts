@@ -1,4 +1,4 @@
-import { deriveSeed, ln, Rng } from 'hearsay/internal/base'
+import { deriveSeed, ln, Rng } from 'hearsay-common'
 import type { Measurement } from '../../experiment.ts'
 import { meanOf } from '../../measure.ts'
 import { SynchronousSpread } from '../../spreading/synchronous-spread.ts'

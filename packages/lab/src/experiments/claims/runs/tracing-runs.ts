@@ -1,4 +1,4 @@
-import { normal, randomFloat53, Rng } from 'hearsay/internal/base'
+import { normal, randomFloat53, Rng } from 'hearsay-common'
 import { quantile } from '../../measure.ts'
 import type { LedgerCheck } from '../ledger-entry.ts'
 import { exactly } from './figures.ts'

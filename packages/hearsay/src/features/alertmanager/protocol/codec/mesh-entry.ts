@@ -1,6 +1,6 @@
 import { WireType } from '@bufbuild/protobuf/wire'
+import { ProtobufFields } from 'hearsay-common/protobuf'
 import type { Timestamp } from '../state-entry.ts'
-import { ProtobufFields } from '../../../../codec/protobuf.ts'
 import { ZERO_TIME, readTimestamp } from './timestamp.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
+import { WireError } from 'hearsay-common'
+import { ProtobufFields, writeBytesField, writeMessageField, writeTextField } from 'hearsay-common/protobuf'
 import type { PartFormat, StateEntry, StatePart } from '../state-entry.ts'
-import { ProtobufFields, writeBytesField, writeMessageField, writeTextField } from '../../../../codec/protobuf.ts'
-import { WireError } from '../../../../core/wire-error.ts'
 import { readNotification } from './notification.ts'
 import { readSilence } from './silence.ts'
 

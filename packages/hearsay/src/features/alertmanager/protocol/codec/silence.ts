@@ -1,6 +1,6 @@
 import { WireType } from '@bufbuild/protobuf/wire'
+import type { ProtobufFields } from 'hearsay-common/protobuf'
 import type { Timestamp } from '../state-entry.ts'
-import type { ProtobufFields } from '../../../../codec/protobuf.ts'
 import { readMeshEntry } from './mesh-entry.ts'
 import { ZERO_TIME, readTimestamp } from './timestamp.ts'
 

@@ -1,6 +1,6 @@
 import { WireType } from '@bufbuild/protobuf/wire'
+import type { ProtobufFields } from 'hearsay-common/protobuf'
 import type { Timestamp } from '../state-entry.ts'
-import type { ProtobufFields } from '../../../../codec/protobuf.ts'
 
 /** The value of an absent timestamp: Go's zero time, the start of year 1. */
 export const ZERO_TIME: Timestamp = { seconds: -62_135_596_800, nanos: 0 }

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
+import { WireError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { fromHex } from '../../../../../../../test/vectors/vector-files.ts'
-import { WireError } from '../../../../core/wire-error.ts'
 import {
   decodeTransportFrame,
   encodeTransportFrame,

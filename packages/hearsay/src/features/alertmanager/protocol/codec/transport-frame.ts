@@ -1,6 +1,6 @@
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import { ProtobufFields, writeBytesField, writeTextField, writeVarintField } from '../../../../codec/protobuf.ts'
-import { WireError } from '../../../../core/wire-error.ts'
+import { WireError } from 'hearsay-common'
+import { ProtobufFields, writeBytesField, writeTextField, writeVarintField } from 'hearsay-common/protobuf'
 
 /** One frame of Alertmanager's TLS transport: either a packet, or a marker that a memberlist stream follows. */
 export interface TransportFrame {

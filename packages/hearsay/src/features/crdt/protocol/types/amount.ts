@@ -1,5 +1,4 @@
-import { HearsayError } from '../../../../base/errors.ts'
-import { OptionError } from '../../../../base/option-error.ts'
+import { HearsayError, OptionError } from 'hearsay-common'
 import type { ReplicaContext } from './crdt.ts'
 
 /** The amount that the application has added to each replica's state. */

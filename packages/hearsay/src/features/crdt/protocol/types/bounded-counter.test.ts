@@ -1,10 +1,10 @@
 import fc from 'fast-check'
+import { OptionError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { createReplicas, exchange } from '../../../../../../../test/support/replicas.ts'
-import { OptionError } from '../../../../base/option-error.ts'
 import { BoundedCounter } from './bounded-counter.ts'
-import type { CrdtReplica } from './replica.ts'
 import type { EscrowLedger } from './escrow-ledger.ts'
+import type { CrdtReplica } from './replica.ts'
 
 type TestReplica = CrdtReplica<EscrowLedger, BoundedCounter>
 

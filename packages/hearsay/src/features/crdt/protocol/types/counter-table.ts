@@ -1,6 +1,5 @@
-import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import type { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
-import { sizeOfText } from '../../../../base/encoding/plain-value.ts'
+import type { ByteReader, ByteWriter } from 'hearsay-common'
+import { sizeOfText } from '../../../../codec/plain-value.ts'
 import { addWithinLimit, sumOf, writerWithRoom } from './amount.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { type WriterState, WriterTable } from './writer-table.ts'

@@ -1,7 +1,6 @@
+import { ByteReader, ByteWriter } from 'hearsay-common'
 import type { HybridClock } from '../../../../replication/clocks/hybrid-clock.ts'
 import type { HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
-import { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
 
 /**
  * The state of a delta-state CRDT. A delta is itself a state and is merged like one. Merging must be associative,

@@ -1,8 +1,6 @@
-import { exp } from '../../../../base/exponential.ts'
-import { ln } from '../../../../base/logarithm.ts'
-import { OptionError } from '../../../../base/option-error.ts'
-import type { ReplicaContext } from './crdt.ts'
+import { exp, ln, OptionError } from 'hearsay-common'
 import { CounterTable, increment } from './counter-table.ts'
+import type { ReplicaContext } from './crdt.ts'
 
 /** Maximum relative error of a quantile: 1%, as in the paper. */
 const RELATIVE_ERROR = 0.01

@@ -1,14 +1,6 @@
+import { type ByteReader, type ByteWriter, HearsayError } from 'hearsay-common'
+import { compareValues, type PlainValue, readValue, sizeOfValue, writeValue } from '../../../../codec/plain-value.ts'
 import { CausalContext, type Dot } from '../../../../replication/clocks/causal-context.ts'
-import { HearsayError } from '../../../../base/errors.ts'
-import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import type { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
-import {
-  compareValues,
-  type PlainValue,
-  readValue,
-  sizeOfValue,
-  writeValue,
-} from '../../../../base/encoding/plain-value.ts'
 import { sumOf } from './amount.ts'
 import { type Entry, type Path, PathTree } from './path-tree.ts'
 import { type WriterState, WriterTable } from './writer-table.ts'

@@ -1,5 +1,4 @@
-import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import type { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
+import type { ByteReader, ByteWriter } from 'hearsay-common'
 
 /** Everything that one replica of an escrow counter publishes. Only that replica writes it, and always as a whole. */
 export interface Account {

@@ -1,8 +1,4 @@
-import { toHex } from '../../../../base/hex.ts'
-import { SipHash } from '../../../../base/siphash.ts'
-import { encodeUtf8 } from '../../../../base/utf8.ts'
-import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
+import { type ByteReader, ByteWriter, encodeUtf8, SipHash, toHex } from 'hearsay-common'
 import type { CrdtState } from './crdt.ts'
 import {
   type Account,

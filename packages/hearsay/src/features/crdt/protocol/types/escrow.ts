@@ -1,5 +1,4 @@
-import { HearsayError } from '../../../../base/errors.ts'
-import { OptionError } from '../../../../base/option-error.ts'
+import { HearsayError, OptionError } from 'hearsay-common'
 import { addWithinLimit, validateAmount } from './amount.ts'
 import type { CrdtHooks, ReplicaContext } from './crdt.ts'
 import { type Account, NEW_ACCOUNT, nextVersion, plus, withEntry } from './escrow-account.ts'

@@ -1,6 +1,5 @@
-import { encodeUtf8 } from '../../../../base/utf8.ts'
-import { SipHash } from '../../../../base/siphash.ts'
-import { encodeValue, type PlainValue } from '../../../../base/encoding/plain-value.ts'
+import { encodeUtf8, SipHash } from 'hearsay-common'
+import { encodeValue, type PlainValue } from '../../../../codec/plain-value.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { REGISTERS, HllRegisters } from './hll-registers.ts'
 

@@ -1,6 +1,6 @@
+import type { ByteReader } from 'hearsay-common'
+import { compareValues, type PlainValue } from '../../../../codec/plain-value.ts'
 import { compareTimestamps, type HybridTimestamp, MAX_LOGICAL } from '../../../../replication/clocks/timestamp.ts'
-import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import { compareValues, type PlainValue } from '../../../../base/encoding/plain-value.ts'
 import { DotStore } from './dot-store.ts'
 import type { Entry } from './path-tree.ts'
 

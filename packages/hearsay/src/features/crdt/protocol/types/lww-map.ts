@@ -1,4 +1,4 @@
-import { copyValue, type PlainValue, sizeOfText } from '../../../../base/encoding/plain-value.ts'
+import { copyValue, type PlainValue, sizeOfText } from '../../../../codec/plain-value.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { type DotStore, dotsOfEntries } from './dot-store.ts'
 import { LwwMapState, stampOf, winnerOf } from './lww-map-state.ts'

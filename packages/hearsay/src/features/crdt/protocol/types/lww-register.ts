@@ -1,4 +1,4 @@
-import { copyValue, type PlainValue } from '../../../../base/encoding/plain-value.ts'
+import { copyValue, type PlainValue } from '../../../../codec/plain-value.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { LwwState } from './lww-state.ts'
 

@@ -1,11 +1,4 @@
-import {
-  compareTimestamps,
-  readTimestamp,
-  type HybridTimestamp,
-  writeTimestamp,
-} from '../../../../replication/clocks/timestamp.ts'
-import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import type { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
+import type { ByteReader, ByteWriter } from 'hearsay-common'
 import {
   compareValues,
   type PlainValue,
@@ -13,7 +6,13 @@ import {
   sizeOfText,
   sizeOfValue,
   writeValue,
-} from '../../../../base/encoding/plain-value.ts'
+} from '../../../../codec/plain-value.ts'
+import {
+  compareTimestamps,
+  readTimestamp,
+  type HybridTimestamp,
+  writeTimestamp,
+} from '../../../../replication/clocks/timestamp.ts'
 import type { CrdtState } from './crdt.ts'
 
 /** The timestamp and the value flag of an entry. */

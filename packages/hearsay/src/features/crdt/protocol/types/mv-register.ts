@@ -1,6 +1,6 @@
+import { badOption } from 'hearsay-common'
+import { compareValues, copyValue, type PlainValue } from '../../../../codec/plain-value.ts'
 import { CausalContext } from '../../../../replication/clocks/causal-context.ts'
-import { badOption } from '../../../../base/errors.ts'
-import { compareValues, copyValue, type PlainValue } from '../../../../base/encoding/plain-value.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { dotsOfEntries, DotStore } from './dot-store.ts'
 import { ownerOf } from './ownership.ts'

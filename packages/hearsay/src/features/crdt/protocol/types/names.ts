@@ -1,6 +1,4 @@
-import { OptionError } from '../../../../base/option-error.ts'
-import { checkString, HearsayError } from '../../../../base/errors.ts'
-import { decodeUtf8, encodeUtf8, hasLoneSurrogate } from '../../../../base/utf8.ts'
+import { checkString, decodeUtf8, encodeUtf8, hasLoneSurrogate, HearsayError, OptionError } from 'hearsay-common'
 
 /** Returns the key or item. @throws {HearsayError} `ERR_BAD_KEY` if it has a lone surrogate. */
 export function checkKey(key: string): string {

@@ -1,8 +1,8 @@
+import { badOption } from 'hearsay-common'
 import type { CausalType } from './causal-type.ts'
-import { checkKey } from './names.ts'
-import { badOption } from '../../../../base/errors.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { DotStore } from './dot-store.ts'
+import { checkKey } from './names.ts'
 import type { Path } from './path-tree.ts'
 
 /**

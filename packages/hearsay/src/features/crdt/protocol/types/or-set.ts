@@ -1,4 +1,4 @@
-import { copyValue, type PlainValue } from '../../../../base/encoding/plain-value.ts'
+import { copyValue, type PlainValue } from '../../../../codec/plain-value.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { DotStore } from './dot-store.ts'
 import type { Path } from './path-tree.ts'

@@ -1,5 +1,5 @@
 import type { Dot } from '../../../../replication/clocks/causal-context.ts'
-import { keyOfValue, type PlainValue } from '../../../../base/encoding/plain-value.ts'
+import { keyOfValue, type PlainValue } from '../../../../codec/plain-value.ts'
 
 /** A location in a nested CRDT: a sequence of map keys, type names and set elements. */
 export type Path = readonly PlainValue[]

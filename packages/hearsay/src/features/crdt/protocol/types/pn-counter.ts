@@ -1,4 +1,4 @@
-import { OptionError } from '../../../../base/option-error.ts'
+import { OptionError } from 'hearsay-common'
 import { writerWithRoom } from './amount.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { DotStore } from './dot-store.ts'

@@ -1,6 +1,6 @@
+import { ByteReader } from 'hearsay-common'
 import type { HybridClock } from '../../../../replication/clocks/hybrid-clock.ts'
 import { MAX_FUTURE_MS } from '../../../../replication/clocks/timestamp.ts'
-import { ByteReader } from '../../../../base/encoding/byte-reader.ts'
 import {
   type CrdtHooks,
   type ReplicaContext,

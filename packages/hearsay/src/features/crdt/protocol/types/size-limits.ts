@@ -1,4 +1,4 @@
-import { HearsayError } from '../../../../base/errors.ts'
+import { HearsayError } from 'hearsay-common'
 import { type CrdtState, type CrdtStateClass, encodeState, encodeSummary } from './crdt.ts'
 
 /** The content up to which a replica accepts local updates. */

@@ -1,13 +1,12 @@
 import fc from 'fast-check'
+import { OptionError, randomInt, Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { createReplicas, exchange } from '../../../../../../../test/support/replicas.ts'
-import { OptionError } from '../../../../base/option-error.ts'
-import { randomInt, Rng } from '../../../../base/rng.ts'
+import type { CounterTable } from './counter-table.ts'
 import { DdSketch } from './dd-sketch.ts'
 import { HyperLogLog } from './hyper-log-log.ts'
 import type { CrdtReplica } from './replica.ts'
 import type { TopKState } from './top-k-state.ts'
-import type { CounterTable } from './counter-table.ts'
 import { TopK } from './top-k.ts'
 
 describe('HyperLogLog', () => {

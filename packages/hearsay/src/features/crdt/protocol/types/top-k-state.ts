@@ -1,7 +1,5 @@
-import { toHex } from '../../../../base/hex.ts'
-import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
-import { sizeOfText } from '../../../../base/encoding/plain-value.ts'
+import { type ByteReader, ByteWriter, toHex } from 'hearsay-common'
+import { sizeOfText } from '../../../../codec/plain-value.ts'
 import { type WriterState, WriterTable } from './writer-table.ts'
 
 /** The number of counters per replica. A count is off by at most 1/256 of the total. */

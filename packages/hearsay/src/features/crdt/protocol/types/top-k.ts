@@ -1,5 +1,5 @@
+import { OptionError } from 'hearsay-common'
 import { addWithinLimit, validateAmount, writerWithRoom } from './amount.ts'
-import { OptionError } from '../../../../base/option-error.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { checkKey } from './names.ts'
 import {

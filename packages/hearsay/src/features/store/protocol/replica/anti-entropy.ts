@@ -1,5 +1,4 @@
-import { BoundedMap } from '../../../../base/bounded-map.ts'
-import { randomInt } from '../../../../base/rng.ts'
+import { BoundedMap, randomInt } from 'hearsay-common'
 import type { Env, PeerId } from '../../../../core/env.ts'
 import type { PeerSampler } from '../../../../core/ports.ts'
 import type { Bandwidth } from './bandwidth.ts'
@@ -7,8 +6,8 @@ import type { Divergence, FetchStats, ReplicaDifference, StoreComparison } from 
 import { Exchange } from './exchange.ts'
 import { type RecordPage, STORE_TAGS, type StoreMessage, type Summary, type Unavailable } from './messages.ts'
 import type { PriorityRanges } from './range-queue.ts'
-import type { EncodedRecord } from './record.ts'
 import type { RecordTable } from './record-table.ts'
+import type { EncodedRecord } from './record.ts'
 import type { RemoteRegions } from './regions.ts'
 
 /** How long to wait for a summary, and for a page, which may be large or wait for the peer's bandwidth budget. */

@@ -1,5 +1,4 @@
-import { BoundedMap } from '../../../../base/bounded-map.ts'
-import { TokenBucket } from '../../../../base/token-bucket.ts'
+import { BoundedMap, TokenBucket } from 'hearsay-common'
 import type { Env, PeerId } from '../../../../core/env.ts'
 import type { StoreMessage } from './messages.ts'
 import type { StoreOptions } from './options.ts'

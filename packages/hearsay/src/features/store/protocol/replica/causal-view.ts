@@ -1,8 +1,8 @@
-import { BoundedMap } from '../../../../base/bounded-map.ts'
+import { BoundedMap } from 'hearsay-common'
 import { compareTimestamps, type HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
 import { type CausalDependency, distinctDependencies, dependencyKey } from './dependencies.ts'
-import { hasDependencies, type EncodedRecord, type StoreRecord } from './record.ts'
 import type { Change, RecordTable } from './record-table.ts'
+import { hasDependencies, type EncodedRecord, type StoreRecord } from './record.ts'
 import { covers, type Version } from './version.ts'
 
 /** Capacity of the cache of satisfied dependencies, about 2 MB. */

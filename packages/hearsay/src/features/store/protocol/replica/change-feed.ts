@@ -1,4 +1,4 @@
-import { randomInt } from '../../../../base/rng.ts'
+import { randomInt } from 'hearsay-common'
 
 /** Called with a changed key and the store's version after the change. */
 export type OnKeyChange = (key: string, version: number) => void

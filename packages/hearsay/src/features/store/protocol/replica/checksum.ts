@@ -1,7 +1,4 @@
-import { murmur3, wordAt } from '../../../../base/murmur3.ts'
-import { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import type { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
-import { DecodeError } from '../../../../base/encoding/decode-error.ts'
+import { ByteReader, type ByteWriter, DecodeError, murmur3, wordAt } from 'hearsay-common'
 
 /** Every row that a store writes ends with a checksum of this size. */
 export const CHECKSUM_BYTES = 8

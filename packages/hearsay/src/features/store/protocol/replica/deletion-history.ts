@@ -1,7 +1,6 @@
+import { type ByteReader, ByteWriter } from 'hearsay-common'
 import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
 import type { HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
-import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
 import { readChecked, withChecksum } from './checksum.ts'
 import { METADATA_KEYS } from './keys.ts'
 import { latestStamp, type StoreRecord } from './record.ts'

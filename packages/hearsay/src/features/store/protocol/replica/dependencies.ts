@@ -1,11 +1,10 @@
+import type { ByteReader, ByteWriter } from 'hearsay-common'
 import {
   compareTimestamps,
   readTimestamp,
   type HybridTimestamp,
   writeTimestamp,
 } from '../../../../replication/clocks/timestamp.ts'
-import type { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import type { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
 
 /** Maximum number of dependencies in a record or token, about 30 KB. Most have one to three. */
 export const MAX_DEPENDENCIES = 1000

@@ -1,5 +1,5 @@
+import { ByteWriter } from 'hearsay-common'
 import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
-import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
 import { readChecked, withChecksum } from './checksum.ts'
 import { METADATA_KEYS } from './keys.ts'
 

@@ -1,4 +1,4 @@
-import { utf8Length } from '../../../../base/utf8.ts'
+import { utf8Length } from 'hearsay-common'
 
 /** Maximum key size in bytes, chosen to fit LMDB and similar engines. */
 export const MAX_KEY_BYTES = 512

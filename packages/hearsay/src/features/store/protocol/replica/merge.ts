@@ -1,4 +1,4 @@
-import { sameBytes } from '../../../../base/bytes.ts'
+import { sameBytes } from 'hearsay-common'
 import { compareTimestamps, type HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
 import { encodeRecord, type EncodedRecord, hasDependencies, isSigned, type StoreRecord } from './record.ts'
 import { compareVersions, contextOf, covers, hasSeen, includesWrite, latestByClock, type Version } from './version.ts'

@@ -1,5 +1,4 @@
-import { resolveNumericOptions, type NumberRange } from '../../../../base/numeric-options.ts'
-import type { Overrides } from '../../../../base/overrides.ts'
+import { type NumberRange, type Overrides, resolveNumericOptions } from 'hearsay-common'
 
 /** The numeric store options. `tombstoneMs`, `maxValueBytes`, `maxKeys` and `causalMs` should be equal on all nodes. */
 export interface StoreOptions {

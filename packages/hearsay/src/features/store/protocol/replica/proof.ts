@@ -1,6 +1,5 @@
+import { ByteReader, ByteWriter } from 'hearsay-common'
 import { type HybridTimestamp, readTimestamp, writeTimestamp } from '../../../../replication/clocks/timestamp.ts'
-import { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
 
 /** The proof that a version carries in strict mode, so that it can be verified apart from the other versions of its record. */
 export interface WriteProof {

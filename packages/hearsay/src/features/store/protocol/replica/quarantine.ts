@@ -1,5 +1,5 @@
+import { DecodeError } from 'hearsay-common'
 import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
-import { DecodeError } from '../../../../base/encoding/decode-error.ts'
 import { METADATA_KEYS } from './keys.ts'
 import { mergeRecords } from './merge.ts'
 import { storedKeys } from './record-table.ts'

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
+import { Rng } from 'hearsay-common'
 import { expect, it } from 'vitest'
-import { Rng } from '../../../../base/rng.ts'
 import { FIRST_KEY, isBelow } from './keys.ts'
 import { applyWrite } from './merge.ts'
 import { Totals } from './range-index.ts'
-import { encodeRecord, type EncodedRecord } from './record.ts'
 import { type Change, RecordTable } from './record-table.ts'
+import { encodeRecord, type EncodedRecord } from './record.ts'
 import { MemoryStorage } from './storage.ts'
 
 /** Writes random batches to a table, also while it is loading, and compares its index with a plain map. */

@@ -1,4 +1,4 @@
-import { hashText } from '../../../../base/text-hash.ts'
+import { hashText } from 'hearsay-common'
 import { FIRST_KEY, isBelow, type KeyRange } from './keys.ts'
 import { type EncodedRecord, hasValue } from './record.ts'
 

@@ -1,11 +1,11 @@
+import { DecodeError } from 'hearsay-common'
 import { MAX_FUTURE_MS } from '../../../../replication/clocks/timestamp.ts'
-import { DecodeError } from '../../../../base/encoding/decode-error.ts'
 import { isKey } from './keys.ts'
 import { mergeRecords } from './merge.ts'
 import { MAX_MERGED_BYTES, MAX_VALUE_BYTES } from './options.ts'
-import { decodeRecord, type EncodedRecord, hasValue, MAX_VERSIONS, peekKey } from './record.ts'
 import type { Rejection } from './record-signatures.ts'
 import type { Change, RecordTable } from './record-table.ts'
+import { decodeRecord, type EncodedRecord, hasValue, MAX_VERSIONS, peekKey } from './record.ts'
 import { hasSeen } from './version.ts'
 
 /**

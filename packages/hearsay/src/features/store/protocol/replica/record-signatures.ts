@@ -1,13 +1,11 @@
-import { sameBytes } from '../../../../base/bytes.ts'
+import { ByteWriter, complete, sameBytes, type Steps } from 'hearsay-common'
 import type { Signatures } from '../../../../core/signatures.ts'
-import { complete, type Steps } from '../../../../core/steps.ts'
 import {
   compareTimestamps,
   type HybridTimestamp,
   MAX_LOGICAL,
   writeTimestamp,
 } from '../../../../replication/clocks/timestamp.ts'
-import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
 import { writeDependencies } from './dependencies.ts'
 import { joinSigned, replacedIn } from './merge.ts'
 import { writeSignedFields } from './proof.ts'

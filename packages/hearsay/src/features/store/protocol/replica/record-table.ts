@@ -1,6 +1,5 @@
+import { ByteWriter, DecodeError } from 'hearsay-common'
 import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
-import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
-import { DecodeError } from '../../../../base/encoding/decode-error.ts'
 import { hasChecksum, readChecked, withChecksum } from './checksum.ts'
 import { DeletionHistory } from './deletion-history.ts'
 import { deadlineOf, neededUntil, purgeTime, withoutExpired } from './expiry.ts'

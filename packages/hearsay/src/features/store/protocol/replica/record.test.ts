@@ -1,7 +1,7 @@
 import fc from 'fast-check'
+import { DecodeError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import type { HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
-import { DecodeError } from '../../../../base/encoding/decode-error.ts'
 import { writeChecksum } from './checksum.ts'
 import { type CausalDependency, distinctDependencies } from './dependencies.ts'
 import { mergeRecords, replacedIn, applyWrite } from './merge.ts'

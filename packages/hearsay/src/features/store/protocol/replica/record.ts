@@ -1,14 +1,20 @@
-import { decodeUtf8, utf8Length, writeUtf8 } from '../../../../base/utf8.ts'
-import { VarintReader, varintLength, writeVarint } from '../../../../base/varint.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  DecodeError,
+  decodeUtf8,
+  utf8Length,
+  varintLength,
+  VarintReader,
+  writeUtf8,
+  writeVarint,
+} from 'hearsay-common'
 import {
   type HybridTimestamp,
   putTimestamp,
   TIMESTAMP_BYTES,
   timestampAt,
 } from '../../../../replication/clocks/timestamp.ts'
-import { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
-import { DecodeError } from '../../../../base/encoding/decode-error.ts'
 import { CHECKSUM_BYTES, checksumOf, hasChecksum, writeChecksum } from './checksum.ts'
 import { type CausalDependency, readDependencies, writeDependencies } from './dependencies.ts'
 import { decodeProof, encodeProof } from './proof.ts'

@@ -1,5 +1,4 @@
-import { BoundedMap } from '../../../../base/bounded-map.ts'
-import { sampleItems } from '../../../../base/rng.ts'
+import { BoundedMap, sampleItems } from 'hearsay-common'
 import type { Env, PeerId } from '../../../../core/env.ts'
 
 /** A write that is waiting for acknowledgments from peers. */

@@ -1,6 +1,5 @@
+import { ByteReader, ByteWriter } from 'hearsay-common'
 import { compareTimestamps } from '../../../../replication/clocks/timestamp.ts'
-import { ByteReader } from '../../../../base/encoding/byte-reader.ts'
-import { ByteWriter } from '../../../../base/encoding/byte-writer.ts'
 import type { CausalView } from './causal-view.ts'
 import {
   type CausalDependency,
@@ -11,10 +10,10 @@ import {
   writeDependencies,
 } from './dependencies.ts'
 import type { StoreEntry, StoreWrite, WriteCallbacks, WriteOptions } from './entry.ts'
+import type { SessionChange } from './record-builder.ts'
 import type { EncodedRecord } from './record.ts'
 import { StoreError } from './store-error.ts'
 import type { Version } from './version.ts'
-import type { SessionChange } from './record-builder.ts'
 
 /** The first byte of a token. */
 const TOKEN_FORMAT = 1

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { SlowStorage } from '../../../../../../../test/support/slow-storage.ts'
-import { Rng } from '../../../../base/rng.ts'
 import type { PeerId } from '../../../../core/env.ts'
 import { RecordingEnv } from '../../../../core/recording-env.ts'
 import { MAX_FUTURE_MS } from '../../../../replication/clocks/timestamp.ts'

@@ -1,5 +1,5 @@
 import { compareTimestamps, type HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
-import { compareValues } from '../../../../base/encoding/plain-value.ts'
+import { compareValues } from '../../../../codec/plain-value.ts'
 import type { CausalDependency } from './dependencies.ts'
 import type { WriteProof } from './proof.ts'
 

@@ -1,4 +1,4 @@
-import { Column } from '../../../../base/columns.ts'
+import { Column } from 'hearsay-common'
 import type { PeerId } from '../../../../core/env.ts'
 
 /** Identifies a topic message in the cluster. */

@@ -1,6 +1,4 @@
-import { resolveNumericOptions } from '../../../../base/numeric-options.ts'
-import { OptionError } from '../../../../base/option-error.ts'
-import type { Overrides } from '../../../../base/overrides.ts'
+import { OptionError, type Overrides, resolveNumericOptions } from 'hearsay-common'
 import type { AdaptiveThresholdOptions } from '../../adaptive-threshold/adaptive-threshold.ts'
 import { AKKA_PHI_DEFAULTS, AkkaPhiAccrual } from '../akka-phi-accrual.ts'
 import type { HeartbeatOptions } from '../heartbeats/options.ts'

@@ -1,5 +1,4 @@
-import { OptionError } from '../../../../base/option-error.ts'
-import { resolveNumericOptions } from '../../../../base/numeric-options.ts'
+import { OptionError, resolveNumericOptions } from 'hearsay-common'
 import type { AccrualDetector } from '../accrual-detector.ts'
 import { COUNT, MS, POSITIVE_MS, THRESHOLD } from '../limits.ts'
 import { PHI_ACCRUAL_DEFAULTS, PhiAccrual } from '../phi-accrual.ts'

@@ -1,4 +1,4 @@
-import { hashText } from '../../../../base/text-hash.ts'
+import { hashText } from 'hearsay-common'
 
 /**
  * A member's monitoring relationships. As in Akka, members are placed on a ring by the hash of their names, and each is

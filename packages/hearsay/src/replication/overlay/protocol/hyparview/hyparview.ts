@@ -1,4 +1,4 @@
-import { randomFloat } from '../../../../base/rng.ts'
+import { randomFloat } from 'hearsay-common'
 import type { Env, PeerId, TimerId } from '../../../../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'

@@ -1,5 +1,4 @@
-import { resolveNumericOptions, type NumberRange } from '../../../../base/numeric-options.ts'
-import { OptionError } from '../../../../base/option-error.ts'
+import { type NumberRange, OptionError, resolveNumericOptions } from 'hearsay-common'
 
 /**
  * Options for HyParView. Size defaults come from the paper (section 5.1). The paper counts cycles, so the time defaults

@@ -1,4 +1,4 @@
-import { OptionError } from '../../../../base/option-error.ts'
+import { OptionError } from 'hearsay-common'
 import type { Channel } from '../../../../core/env.ts'
 
 /**

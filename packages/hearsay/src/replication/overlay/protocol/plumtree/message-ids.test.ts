@@ -1,5 +1,5 @@
+import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../../../base/rng.ts'
 import { ReceivedIds, MessageIds } from './message-ids.ts'
 
 function createIds(seed: number): MessageIds {

@@ -1,4 +1,4 @@
-import { SequenceWindow } from '../../../../base/sequence-window.ts'
+import { SequenceWindow } from 'hearsay-common'
 
 /** Number of messages a source sends before it picks a new source id. */
 const IDS_PER_SOURCE = 0x20000

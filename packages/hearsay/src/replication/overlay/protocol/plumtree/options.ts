@@ -1,5 +1,4 @@
-import { resolveNumericOptions, type NumberRange } from '../../../../base/numeric-options.ts'
-import { OptionError } from '../../../../base/option-error.ts'
+import { type NumberRange, OptionError, resolveNumericOptions } from 'hearsay-common'
 import { checkedChannel, type GossipChannel } from './checked-channel.ts'
 
 /** Options for Plumtree. Defaults are not from the paper unless stated. */

@@ -1,5 +1,5 @@
+import { VarintReader } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { VarintReader } from '../../../../base/varint.ts'
 import type { PeerId } from '../../../../core/env.ts'
 import type { Addresses } from '../../../../core/fields.ts'
 import type { DeliveredEvent } from '../../../../core/ports.ts'

@@ -1,15 +1,14 @@
-import { shuffle, randomFloat } from '../../../../base/rng.ts'
+import { MessageHistory, randomFloat, shuffle } from 'hearsay-common'
 import type { Env, PeerId, TimerId } from '../../../../core/env.ts'
 import type { LayerEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'
-import type { DeliveredEvent, Dissemination, NeighborEvent, PeerSampler } from '../../../../core/ports.ts'
 import { packetChannel } from '../../../../core/packet-channel.ts'
+import type { DeliveredEvent, Dissemination, NeighborEvent, PeerSampler } from '../../../../core/ports.ts'
+import { ReceivedIds, MessageIds, precedes } from './message-ids.ts'
 import { type Announcement, type Gossip, PLUMTREE_TAGS, type PlumtreeMessage } from './messages.ts'
 import { type PlumtreeOptions, plumtreeOptions } from './options.ts'
-import { RebuildBackoff } from './rebuild-backoff.ts'
 import { PruneScheduler } from './prune-scheduler.ts'
-import { ReceivedIds, MessageIds, precedes } from './message-ids.ts'
-import { MessageHistory } from '../../../../base/message-history.ts'
+import { RebuildBackoff } from './rebuild-backoff.ts'
 
 const TIMER = { announce: 0, missing: 1, prune: 2, rebuild: 3 } as const
 

@@ -1,0 +1,92 @@
+import { DecodeError } from './error-classes.ts'
+import { decodeUtf8 } from './utf8.ts'
+import { VarintReader } from './varint.ts'
+
+/**
+ * Decodes the output of a ByteWriter. The `label` argument of each method names the field in error messages.
+ *
+ * @example
+ * const read = (from: ByteReader) => ({ name: from.text('name'), count: from.integer('count') })
+ */
+export class ByteReader {
+  /** Timestamps later than this are rejected as clock skew. In milliseconds since the Unix epoch. */
+  readonly maxTimestampMs: number
+  readonly #reader: VarintReader
+  readonly #length: number
+
+  constructor(bytes: Uint8Array, maxTimestampMs: number = Number.POSITIVE_INFINITY) {
+    this.#reader = new VarintReader(bytes)
+    this.#length = bytes.length
+    this.maxTimestampMs = maxTimestampMs
+  }
+
+  /** Whether all input has been consumed. */
+  get isAtEnd(): boolean {
+    return this.#reader.isAtEnd
+  }
+
+  /** Reads a varint between `min` and `max`. @throws {DecodeError} */
+  integer(label: string, min = 0, max: number = Number.MAX_SAFE_INTEGER): number {
+    const { at } = this.#reader
+    const value = this.#reader.next()
+    if (Number.isNaN(value)) throw new DecodeError(`${label} is truncated or too large`, at)
+    if (value < min || value > max) throw new DecodeError(`${label} is ${value}, not in ${min}…${max}`, at)
+    return value
+  }
+
+  /**
+   * Reads the length of a list. Each element takes at least one byte, so a length that exceeds the remaining input is
+   * rejected before anything is allocated.
+   * @throws {DecodeError}
+   */
+  count(label: string, min = 0): number {
+    return this.integer(`the number of ${label}`, min, this.#length - this.#reader.at)
+  }
+
+  /** Reads `length` bytes without copying them. @throws {DecodeError} */
+  raw(label: string, length: number): Uint8Array {
+    const { at } = this.#reader
+    const bytes = this.#reader.take(length)
+    if (bytes === undefined) throw new DecodeError(`${label} is truncated`, at)
+    return bytes
+  }
+
+  /** Reads one byte. @throws {DecodeError} */
+  byte(label: string): number {
+    return this.raw(label, 1)[0] as number
+  }
+
+  /** Reads a big-endian double. @throws {DecodeError} */
+  double(label: string): number {
+    const { buffer, byteOffset } = this.raw(label, 8)
+    return new DataView(buffer, byteOffset).getFloat64(0)
+  }
+
+  /** Reads and copies length-prefixed bytes. @throws {DecodeError} */
+  bytes(label: string): Uint8Array {
+    return this.raw(label, this.integer(`the length of ${label}`)).slice()
+  }
+
+  /** Reads a length-prefixed UTF-8 string. @throws {DecodeError} */
+  text(label: string): string {
+    return decodeUtf8(this.raw(label, this.integer(`the length of ${label}`)))
+  }
+
+  /** Reads a string that must sort strictly after `previous`, which keeps encodings canonical. @throws {DecodeError} */
+  nextText(label: string, previous: string | undefined): string {
+    const { at } = this.#reader
+    const text = this.text(label)
+    if (previous !== undefined && text <= previous) throw new DecodeError(`${label} is out of order`, at)
+    return text
+  }
+
+  /** Throws a DecodeError at the current offset. */
+  fail(problem: string): never {
+    throw new DecodeError(problem, this.#reader.at)
+  }
+
+  /** Throws a DecodeError if any input remains. */
+  end(): void {
+    if (!this.#reader.isAtEnd) this.fail('unexpected trailing bytes')
+  }
+}

@@ -1,0 +1,45 @@
+import { HearsayError, OptionError } from './error-classes.ts'
+import { nearest } from './nearest.ts'
+
+/** @internal Like `instanceof Error`, but also true for errors from another realm, such as Node's own under Jest. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]'
+}
+
+/** Returns the message of an error, or any other thrown value as text. */
+export function errorMessage(thrown: unknown): string {
+  return isError(thrown) ? thrown.message : String(thrown)
+}
+
+/** @internal Creates an `ERR_BAD_OPTION` error. */
+export function badOption(message: string): HearsayError {
+  return new HearsayError('ERR_BAD_OPTION', message)
+}
+
+/** Creates the error for an unknown option, suggesting the closest known name. */
+export function unknownOption(owner: string, option: string, value: unknown, known: readonly string[]): OptionError {
+  const advice = `did you mean "${nearest(option, known)}"? Valid names: ${known.join(', ')}`
+  return new OptionError(owner, option, value, 'omitted', `unknown ${owner} option "${option}"; ${advice}`)
+}
+
+/** @internal Returns the value if it is a string, and otherwise throws `ERR_BAD_OPTION`. */
+export function checkString(what: string, value: string): string {
+  if (typeof value === 'string') return value
+  throw badOption(`${what} must be a string, got ${(value as unknown) === null ? 'null' : typeof value}`)
+}
+
+/** @internal Throws `ERR_ABORTED` if the signal is already aborted. */
+export function assertNotAborted(signal: { readonly aborted: boolean } | undefined): void {
+  if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'node creation was aborted')
+}
+
+/** A problem that needs an operator's attention but does not stop the node. */
+export interface NodeWarning {
+  /** A machine-readable code, such as `ERR_WRONG_KEY`, `ERR_FOREIGN_LABEL` or `ERR_BAD_PACKET`. */
+  readonly code: string
+  readonly message: string
+  /** The host or address of the peer involved, if any. */
+  readonly peer?: string | undefined
+  /** For `ERR_INTERNAL`: the exception that a protocol or a plugin threw. */
+  readonly cause?: unknown
+}

@@ -1,0 +1,10 @@
+// MessagePack in Go's dialect, as memberlist and Serf write it. Pure.
+export * from './byte-counter.ts'
+export * from './containers.ts'
+export * from './go-codecs.ts'
+export * from './object-scanner.ts'
+export * from './reader.ts'
+export * from './sink.ts'
+export * from './struct.ts'
+export * from './text-cache.ts'
+export * from './writer.ts'

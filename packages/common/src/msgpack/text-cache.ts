@@ -1,0 +1,69 @@
+import { BoundedMap } from '../bounded-map.ts'
+import { decodeUtf8 } from '../utf8.ts'
+
+const SLOTS = 8192
+const MAX_LENGTH = 48
+
+/**
+ * Interns short ASCII strings by their bytes. The same node names appear in every message, so most lookups avoid an
+ * allocation, and interned strings are faster as map keys. Holds at most 8192 strings of up to 48 characters. A slot
+ * collision only costs time.
+ */
+export class TextCache {
+  readonly #slots: string[] = new Array<string>(SLOTS).fill('')
+
+  /** Decodes the `length` bytes at `start`. */
+  get(bytes: Uint8Array, start: number, length: number): string {
+    if (length === 0) return ''
+    if (length > MAX_LENGTH) return decodeUtf8(bytes, start, start + length)
+    const slot = hashAscii(bytes, start, length)
+    if (slot < 0) return decodeUtf8(bytes, start, start + length)
+    const cached = this.#slots[slot] as string
+    if (isSame(cached, bytes, start, length)) return cached
+    const text = String.fromCharCode(...bytes.subarray(start, start + length))
+    this.#slots[slot] = text
+    return text
+  }
+}
+
+/** Returns a slot index, or −1 if any byte is not ASCII. */
+function hashAscii(bytes: Uint8Array, start: number, length: number): number {
+  let hash = length
+  let all = 0
+  for (let i = start; i < start + length; i++) {
+    const byte = bytes[i] as number
+    all |= byte
+    hash = Math.imul(hash ^ byte, 0x01000193)
+  }
+  return all >= 0x80 ? -1 : ((hash ^ (hash >>> 15)) >>> 0) % SLOTS
+}
+
+function isSame(text: string, bytes: Uint8Array, start: number, length: number): boolean {
+  if (text.length !== length) return false
+  for (let i = 0; i < length; i++) if (text.charCodeAt(i) !== bytes[start + i]) return false
+  return true
+}
+
+const MAX_SHARED_BYTES = 256
+const MAX_SHARED_VALUES = 4096
+
+/**
+ * Like {@link TextCache}, for byte strings that are never modified. Each member list repeats the metadata of all members,
+ * and the nodes of a virtual cluster can share one copy.
+ */
+export class BytesCache {
+  readonly #slots = new BoundedMap<number, Uint8Array>(MAX_SHARED_VALUES)
+
+  /** Returns a copy of the `length` bytes at `start`, which other callers may also hold. */
+  get(bytes: Uint8Array, start: number, length: number): Uint8Array {
+    let hash = length
+    for (let i = start; i < start + length; i++) hash = Math.imul(hash ^ (bytes[i] as number), 0x01000193)
+    const cached = this.#slots.get(hash >> 1)
+    let same = 0
+    if (cached?.length === length) while (same < length && cached[same] === bytes[start + same]) same++
+    if (cached?.length === length && same === length) return cached
+    const copy = new Uint8Array(bytes.subarray(start, start + length))
+    if (length <= MAX_SHARED_BYTES) this.#slots.set(hash >> 1, copy)
+    return copy
+  }
+}

@@ -1,0 +1,124 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { readFileSync, statSync } from 'node:fs'
+import { createSecureContext, type SecureContext } from 'node:tls'
+import { HearsayError } from '../error-classes.ts'
+import { errorMessage, type NodeWarning } from '../errors.ts'
+import type { WatchedFiles } from './watched-files.ts'
+
+/** The paths of a node's TLS files, all in PEM format. */
+export interface TlsFiles {
+  /** This node's certificate, followed by any intermediate certificates. */
+  readonly cert: string
+  /** The certificate's private key. It must not have a passphrase. */
+  readonly key: string
+  /** The CA certificate. Any peer with a certificate from this CA is accepted, so use a CA dedicated to the cluster. */
+  readonly ca: string
+}
+
+/** The validated contents of {@link TlsFiles}. */
+export interface Credentials extends Pick<TlsFiles, 'cert' | 'key'> {
+  readonly ca: string | undefined
+  readonly context: SecureContext
+  readonly certFile: string
+  /** When a renewal is overdue: a fifth of the certificate's lifetime before it expires, and at most 14 days. */
+  readonly overdueAt: number
+  /** When the certificate expires, in milliseconds since the Unix epoch. */
+  readonly expiresAt: number
+}
+
+const MAX_NOTICE_MS = 14 * 86_400_000
+const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
+
+/**
+ * Reads the TLS files and checks that peers would accept the certificate. Without `ca`, any issuer is accepted.
+ * @throws {HearsayError} `ERR_BAD_CERTIFICATE`, naming the file and the problem.
+ */
+export function readCredentials(
+  files: Pick<TlsFiles, 'cert' | 'key'> & Partial<TlsFiles>,
+  now: number = Date.now(),
+): Credentials {
+  const [cert, key] = [readPem(files.cert), readPem(files.key)]
+  const ca = files.ca === undefined ? undefined : readAuthorities(files.ca)
+  const [leaf, ...intermediates] = parseCertificates(cert, files.cert) as [X509Certificate, ...X509Certificate[]]
+  const [from, until] = [Date.parse(leaf.validFrom), Date.parse(leaf.validTo)]
+  if (now < from) throw badCertificate(files.cert, `is not valid until ${leaf.validFrom}`)
+  if (now >= until) throw badCertificate(files.cert, `expired at ${leaf.validTo}: issue a new certificate`)
+  if (!leaf.checkPrivateKey(parseKey(key, files.key)))
+    throw badCertificate(files.key, `does not match the certificate ${files.cert}`)
+  if (ca !== undefined && !chainsToCa(leaf, intermediates, parseCertificates(ca, '')))
+    throw badCertificate(files.cert, `was not issued by a CA in ${files.ca}`)
+  const times = { expiresAt: until, overdueAt: until - Math.min((until - from) / 5, MAX_NOTICE_MS) }
+  try {
+    return { cert, key, ca, context: createSecureContext({ cert, key, ca }), certFile: files.cert, ...times }
+  } catch (error) {
+    throw badCertificate(files.cert, `cannot be used: ${errorMessage(error)}`, error)
+  }
+}
+
+/** Reads a file of CA certificates. @throws {HearsayError} `ERR_BAD_CERTIFICATE`. */
+export function readAuthorities(file: string): string {
+  return parseCertificates(readPem(file), file).join('')
+}
+
+/** Reports a certificate that expires soon or has expired, and new files that cannot be used. */
+export function certificateFindings(files: WatchedFiles<Credentials>): (NodeWarning & { readonly advice: string })[] {
+  const [{ certFile, expiresAt, overdueAt }, now] = [files.current, Date.now()]
+  const expiry = `the certificate from ${certFile} ${now < expiresAt ? 'expires' : 'expired'} at ${new Date(expiresAt).toISOString()}`
+  const advice = 'replace the files with a valid certificate and its key; no restart is needed'
+  return [now < overdueAt ? undefined : expiry, files.problem].flatMap((message) =>
+    message === undefined ? [] : { code: 'ERR_BAD_CERTIFICATE', message, advice },
+  )
+}
+
+/** Returns whether the certificate chains to one of the CAs. */
+function chainsToCa(
+  leaf: X509Certificate,
+  intermediates: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+): boolean {
+  let last = leaf
+  for (let steps = 0; steps <= intermediates.length; steps++) {
+    const isIssuer = (candidate: X509Certificate): boolean =>
+      last.checkIssued(candidate) && last.verify(candidate.publicKey)
+    if (authorities.some(isIssuer)) return true
+    const next = intermediates.find(isIssuer)
+    if (next === undefined) return false
+    last = next
+  }
+  return false
+}
+
+function parseCertificates(pem: string, file: string): X509Certificate[] {
+  const blocks = pem.match(PEM) ?? []
+  if (blocks.length === 0) throw badCertificate(file, 'contains no PEM certificate')
+  try {
+    return blocks.map((block) => new X509Certificate(block))
+  } catch (error) {
+    throw badCertificate(file, 'contains an invalid certificate', error)
+  }
+}
+
+function parseKey(pem: string, file: string): ReturnType<typeof createPrivateKey> {
+  try {
+    return createPrivateKey(pem)
+  } catch (error) {
+    throw badCertificate(file, 'contains no unencrypted PEM private key', error)
+  }
+}
+
+/** Enough for a system's bundle of authorities, while a wrong path cannot exhaust memory. */
+const MAX_PEM_BYTES = 4 << 20
+
+function readPem(file: string): string {
+  try {
+    const stats = statSync(file)
+    if (stats.isFile() && stats.size <= MAX_PEM_BYTES) return readFileSync(file, 'utf8')
+  } catch (error) {
+    throw badCertificate(file, `cannot be read (${(error as NodeJS.ErrnoException).code ?? 'unknown'})`, error)
+  }
+  throw badCertificate(file, `is not a regular file of at most ${MAX_PEM_BYTES} bytes`)
+}
+
+function badCertificate(file: string, problem: string, cause?: unknown): HearsayError {
+  return new HearsayError('ERR_BAD_CERTIFICATE', `${file} ${problem}`, { cause })
+}

@@ -1,0 +1,82 @@
+import { readFileSync, type Stats, statSync } from 'node:fs'
+import { type FileHandle as NativeHandle, open, rename, rm, stat, statfs } from 'node:fs/promises'
+import { dirname, resolve } from 'node:path'
+import { type FileHandle, type FileStatus, type FileSystem, PRIVATE_FILE_MODE } from '../io/file-system.ts'
+import { errorCode } from './bind-error.ts'
+import { plainView } from './plain-view.ts'
+
+/** The unit of `Stats.blocks`. */
+const BLOCK_BYTES = 512
+
+/** The machine's file system. */
+export const NODE_FILES: FileSystem = {
+  open: async (path, flags) => toFileHandle(await open(path, flags, PRIVATE_FILE_MODE)),
+  stat: (path) =>
+    stat(path).then(toFileStatus, (error: unknown) => {
+      if (errorCode(error) === 'ENOENT') return undefined
+      throw error
+    }),
+  rename,
+  remove: (path) => rm(path, { force: true }),
+  syncFolderOf: (path) => flushFolder(dirname(path)),
+  freeBytes: (path) =>
+    statfs(dirname(path)).then(
+      ({ bavail, bsize }) => bavail * bsize,
+      () => undefined,
+    ),
+  statSync: (path) => {
+    const stats = statSync(path, { throwIfNoEntry: false })
+    return stats && toFileStatus(stats)
+  },
+  readFileSync: (path) => plainView(readFileSync(path)),
+  resolve: (path) => resolve(path),
+}
+
+/**
+ * Calls fsync on a directory so that new entries survive a power loss. Does nothing on Windows, which has no
+ * equivalent.
+ */
+export async function flushFolder(folder: string): Promise<void> {
+  if (process.platform === 'win32') return
+  const handle = await open(folder, 'r')
+  try {
+    await handle.sync()
+  } finally {
+    await handle.close()
+  }
+}
+
+/** A single system call may transfer fewer bytes than it was asked to, so reads and writes loop. */
+function toFileHandle(handle: NativeHandle): FileHandle {
+  return {
+    async read(buffer, position) {
+      let done = 0
+      while (done < buffer.length) {
+        const { bytesRead } = await handle.read(buffer, done, buffer.length - done, position + done)
+        if (bytesRead === 0) break
+        done += bytesRead
+      }
+      return done
+    },
+    async write(bytes, position) {
+      for (let done = 0; done < bytes.length; ) {
+        const at = position === undefined ? null : position + done
+        done += (await handle.write(bytes, done, bytes.length - done, at)).bytesWritten
+      }
+    },
+    truncate: (size) => handle.truncate(size),
+    sync: () => handle.sync(),
+    stat: async () => toFileStatus(await handle.stat()),
+    close: () => handle.close(),
+  }
+}
+
+function toFileStatus(stats: Stats): FileStatus {
+  return {
+    isFile: stats.isFile(),
+    size: stats.size,
+    allocatedBytes: stats.blocks * BLOCK_BYTES,
+    modifiedAtMs: stats.mtimeMs,
+    id: `${stats.dev}:${stats.ino}`,
+  }
+}

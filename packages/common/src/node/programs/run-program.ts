@@ -1,0 +1,40 @@
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { errorMessage } from '../../errors.ts'
+import { programStdio } from './private-files.ts'
+import type { ProgramOptions, ProgramResult } from './program-api.ts'
+import { RunningProgram } from './running-program.ts'
+
+/**
+ * Runs a program in its own process group. Never rejects, and resolves only after the whole group has been terminated.
+ * Retained output is limited as described in {@link ProgramResult}.
+ */
+export async function runProgram(options: ProgramOptions): Promise<ProgramResult> {
+  const startedAt = performance.now()
+  const outcome = await start(options).then(
+    (child) => new RunningProgram(child).finish(options),
+    (error: unknown) => ({
+      failure: 'spawn-failed' as const,
+      exitCode: undefined,
+      output: new Uint8Array(0),
+      stderr: errorMessage(error),
+    }),
+  )
+  return { ...outcome, durationMs: performance.now() - startedAt }
+}
+
+/** The variables that hold or locate a key or a credential, or through which a program could speak for a systemd unit. */
+const PRIVATE = /^HEARSAY_|^(?:SERF_RPC_AUTH|CONSUL_HTTP_(?:TOKEN|AUTH)|CREDENTIALS_DIRECTORY|NOTIFY_SOCKET)$/
+
+/** Returns this process's environment without its private variables. */
+export function inheritedEnvironment(): Record<string, string | undefined> {
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !PRIVATE.test(name)))
+}
+
+function start({ command, env = inheritedEnvironment() }: ProgramOptions): Promise<ChildProcessWithoutNullStreams> {
+  return new Promise((resolve, reject) => {
+    const [program = '', ...args] = command
+    const child = spawn(program, args, { detached: true, env, stdio: programStdio() }) as ChildProcessWithoutNullStreams
+    child.once('spawn', () => resolve(child))
+    child.once('error', reject)
+  })
+}

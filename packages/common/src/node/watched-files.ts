@@ -1,0 +1,56 @@
+import { unwatchFile, watchFile } from 'node:fs'
+import { errorMessage, type NodeWarning } from '../errors.ts'
+
+const POLL_INTERVAL_MS = 2000
+/** The delay between a file change and the reload. A certificate and its key are rarely replaced at the same instant. */
+const RELOAD_DELAY_MS = 1000
+
+/** TLS files that are loaded again when they are replaced. While they are invalid, the previous value stays in use. */
+export class WatchedFiles<T> {
+  current: T
+  /** Why the files are not in use, if they are not. */
+  problem: string | undefined
+  readonly #paths: ReadonlySet<string>
+  readonly #load: () => T
+  readonly #warn: (warning: NodeWarning) => void
+  #timer: NodeJS.Timeout | undefined
+
+  /** @param warn - Called once for each new problem. @throws The error of `load`. */
+  constructor(paths: readonly (string | undefined)[], load: () => T, warn: (warning: NodeWarning) => void) {
+    this.current = load()
+    this.#paths = new Set(paths.filter((path) => path !== undefined))
+    this.#load = load
+    this.#warn = warn
+    for (const path of this.#paths) watchFile(path, { persistent: false, interval: POLL_INTERVAL_MS }, this.#schedule)
+  }
+
+  /** Loads the files now. @throws The error of `load`. */
+  reload(): void {
+    try {
+      this.current = this.#load()
+      this.problem = undefined
+    } catch (error) {
+      this.problem = errorMessage(error)
+      this.#schedule() // a certificate that is not yet valid becomes valid without a change
+      throw error
+    }
+  }
+
+  close(): void {
+    clearTimeout(this.#timer)
+    for (const path of this.#paths) unwatchFile(path, this.#schedule)
+  }
+
+  readonly #schedule = (): void => {
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => {
+      const known = this.problem
+      try {
+        this.reload()
+      } catch {
+        if (this.problem !== known)
+          this.#warn({ code: 'ERR_BAD_CERTIFICATE', message: `${this.problem}; keeping the previous certificate` })
+      }
+    }, RELOAD_DELAY_MS).unref()
+  }
+}

@@ -1,0 +1,66 @@
+import { describe, expect, it } from 'vitest'
+import { ACCRUAL_DEFAULTS, LwwMap, type NodeOptions, PROFILES, SERF_DEFAULTS } from '../../hearsay/src/index.ts'
+import { virtualNetwork } from '../../hearsay/src/testing/index.ts'
+import { createNode } from '../../hearsay/src/platform/create-node.ts'
+import { checkOptions } from '../../hearsay/src/platform/options.ts'
+import { DEFAULT_PLUGIN_OPTION_TYPES } from '../../hearsay/src/plugins/default-plugins.ts'
+import { RETENTION_DEFAULTS } from '../../hearsay/src/features/topics/protocol/options.ts'
+import { BASE_OPTION_TYPES } from '../../hearsay/src/node/settings.ts'
+
+/** Passes a value that only untyped code could pass. */
+const untyped = (value: unknown): never => value as never
+
+const badOption = (text: string): object => ({
+  code: 'ERR_BAD_OPTION',
+  message: expect.stringContaining(text) as string,
+})
+
+describe('an option that is undefined', () => {
+  const unset = (defaults: object): object => Object.fromEntries(Object.keys(defaults).map((name) => [name, undefined]))
+
+  it('selects the default, at any depth', async () => {
+    const settingsOf = (options: NodeOptions): object => checkOptions(options).plan.settings
+    const types = { ...BASE_OPTION_TYPES, ...DEFAULT_PLUGIN_OPTION_TYPES }
+    const nested = {
+      swim: unset(PROFILES.lan),
+      serf: unset(SERF_DEFAULTS),
+      accrual: { ...unset(ACCRUAL_DEFAULTS), adaptive: { max: undefined } },
+      partition: { expected: 1, policy: undefined, periodMs: undefined },
+      broadcasts: unset(RETENTION_DEFAULTS),
+    }
+    for (const options of [unset(types), nested]) {
+      expect(settingsOf(options)).toEqual(settingsOf({}))
+      await (await virtualNetwork().createNode(options)).close()
+    }
+  })
+})
+
+describe('arguments from untyped code', () => {
+  it.each([
+    [{ bind: '0.0.0.0:0', insecure: 'false' }, '"insecure" must be of type boolean, got string'],
+    [{ label: 5 }, '"label"'],
+    [{ tags: 'abc' }, '"tags"'],
+    [{ bind: 7946 }, '"bind"'],
+    [{ join: [undefined] }, '"join"'],
+    [{ swim: null }, 'got null'],
+  ])('are rejected by createNode: %j', async (options, message) => {
+    await expect(createNode(untyped(options))).rejects.toMatchObject(badOption(message))
+  })
+
+  it('are rejected by topics and stores, before anything changes', async () => {
+    const node = await virtualNetwork().createNode()
+    expect(() => node.topic('orders', untyped({ overflw: 'block' }))).toThrow('did you mean "overflow"')
+    await expect(node.store('a', untyped({ durable: true }))).rejects.toMatchObject(badOption('path of a folder'))
+    const store = await node.store('a')
+    await store.set('key', 'value')
+    await expect(store.set('key', untyped(undefined))).rejects.toMatchObject(badOption('use delete()'))
+    await expect(store.set('key', 'other', untyped({ ttl: 1 }))).rejects.toMatchObject(badOption('ttlMs'))
+    expect(store.get('key')?.text).toBe('value')
+  })
+
+  it('explain a CRDT class that comes from a second copy of the library', async () => {
+    const node = await virtualNetwork().createNode()
+    node.crdt('flags', LwwMap)
+    expect(() => node.crdt('flags', class extends LwwMap {})).toThrow('either import or require')
+  })
+})

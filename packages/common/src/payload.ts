@@ -1,0 +1,31 @@
+import { isUint8Array } from './bytes.ts'
+import { HearsayError } from './error-classes.ts'
+import { badOption } from './errors.ts'
+import { encodeUtf8 } from './utf8.ts'
+
+/**
+ * Returns a payload as bytes, without copying a Uint8Array.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if untyped code passed anything else.
+ */
+export function payloadBytes(payload: string | Uint8Array): Uint8Array {
+  if (typeof payload === 'string') return encodeUtf8(payload)
+  if (isUint8Array(payload)) return payload
+  const advice = 'pass a string or a Uint8Array, for example the result of JSON.stringify'
+  throw badOption(`the payload is of type ${typeof payload}: ${advice}`)
+}
+
+/** Like {@link payloadBytes}, but returns a private copy. Avoids `slice()`, which does not copy a Buffer. */
+export function copyPayload(payload: string | Uint8Array): Uint8Array {
+  return typeof payload === 'string' ? encodeUtf8(payload) : new Uint8Array(payloadBytes(payload))
+}
+
+/**
+ * Returns a private copy of a payload.
+ * @param limit - The option that sets `maxBytes`, for the error message.
+ * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_BAD_OPTION` if it is neither a string nor bytes.
+ */
+export function checkedPayload(payload: string | Uint8Array, maxBytes: number, limit: string): Uint8Array {
+  const bytes = copyPayload(payload)
+  if (bytes.length <= maxBytes) return bytes
+  throw new HearsayError('ERR_TOO_LARGE', `the payload is ${bytes.length} bytes, but ${limit} is ${maxBytes}`)
+}

@@ -1,0 +1,139 @@
+/**
+ * Helpers around `@bufbuild/protobuf/wire`, which does the protobuf encoding. They add what input from the network
+ * needs: an item limit, {@link WireError} for malformed data, and strings that preserve invalid UTF-8.
+ */
+import { BinaryReader, type BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
+import { WireError } from './error-classes.ts'
+import { flatString } from './flat-string.ts'
+import { decodeUtf8, encodeUtf8 } from './utf8.ts'
+
+/** The number of items that a message may still contain. Nested messages share it. */
+export interface ItemBudget {
+  items: number
+}
+
+/**
+ * Reads the fields of an untrusted protobuf message. Lengths and item counts are checked before anything is allocated,
+ * and every method throws {@link WireError} on malformed input.
+ */
+export class ProtobufFields {
+  readonly #bytes: Uint8Array
+  readonly #reader: BinaryReader
+  readonly #budget: ItemBudget
+  #field = 0
+  #wireType: WireType = WireType.Varint
+
+  constructor(bytes: Uint8Array, budget: ItemBudget) {
+    this.#bytes = bytes
+    this.#reader = new BinaryReader(bytes)
+    this.#budget = budget
+  }
+
+  get isAtEnd(): boolean {
+    return this.#reader.pos >= this.#reader.len
+  }
+
+  /** The wire type of the field that {@link next} returned. */
+  get wireType(): WireType {
+    return this.#wireType
+  }
+
+  /** Returns the next field's number, or 0 at the end. Read or skip its value before calling this again. */
+  next(): number {
+    if (this.isAtEnd) return 0
+    const [field, wireType] = orWireError(() => this.#reader.tag())
+    this.#field = field
+    this.#wireType = wireType
+    return field
+  }
+
+  /** Reads an unsigned varint, clamped to 2^53 − 1. */
+  varint(): number {
+    return Math.min(Number(orWireError(() => this.#reader.uint64())), Number.MAX_SAFE_INTEGER)
+  }
+
+  /** Reads an int32 or int64, clamped to at most 2^53 − 1. */
+  signed(): number {
+    return Math.min(Number(orWireError(() => this.#reader.int64())), Number.MAX_SAFE_INTEGER)
+  }
+
+  /** Reads a copy of a byte string, so that a small field does not keep a large buffer alive. */
+  bytes(): Uint8Array<ArrayBuffer> {
+    return new Uint8Array(this.#delimited())
+  }
+
+  /** Reads a byte string as a string with one character per byte. */
+  binary(): string {
+    return flatString(this.#delimited())
+  }
+
+  text(): string {
+    return decodeUtf8(this.#delimited())
+  }
+
+  /** Reads a nested message, which counts as one item. */
+  message(): ProtobufFields {
+    this.count()
+    return new ProtobufFields(this.#delimited(), this.#budget)
+  }
+
+  /** Charges one item to the budget. */
+  count(): void {
+    if (--this.#budget.items < 0) throw new WireError('ERR_TOO_LARGE', 'too many items in one message')
+  }
+
+  /** Skips the current field's value. */
+  skip(): void {
+    if (this.#wireType === WireType.Varint) this.varint()
+    else if (this.#wireType === WireType.LengthDelimited) this.#delimited()
+    else orWireError(() => this.#reader.skip(this.#wireType, this.#field))
+  }
+
+  /** `BinaryReader.bytes` ignores the high bits of a length, so it would accept 2^32 + 1 as 1. */
+  #delimited(): Uint8Array {
+    const length = this.varint()
+    const start = this.#reader.pos
+    if (length > this.#reader.len - start) throw new WireError('ERR_TRUNCATED', `field of ${length} bytes is truncated`)
+    this.#reader.pos += length
+    return this.#bytes.subarray(start, start + length)
+  }
+}
+
+/** Writes an unsigned integer field, unless the value is `undefined`. */
+export function writeVarintField(writer: BinaryWriter, field: number, value: number | undefined): void {
+  if (value !== undefined) writer.tag(field, WireType.Varint).uint64(Math.trunc(value))
+}
+
+/** Writes a bytes field, unless the value is `undefined`. */
+export function writeBytesField(writer: BinaryWriter, field: number, value: Uint8Array | undefined): void {
+  if (value !== undefined) writer.tag(field, WireType.LengthDelimited).bytes(value)
+}
+
+/** Writes a string field, unless the value is `undefined`. */
+export function writeTextField(writer: BinaryWriter, field: number, value: string | undefined): void {
+  if (value !== undefined) writeBytesField(writer, field, encodeUtf8(value))
+}
+
+/** Writes a bytes field from a string with one character per byte. */
+export function writeBinaryField(writer: BinaryWriter, field: number, value: string): void {
+  const bytes = new Uint8Array(value.length)
+  for (let i = 0; i < value.length; i++) bytes[i] = value.charCodeAt(i)
+  writeBytesField(writer, field, bytes)
+}
+
+/** Writes a nested message whose fields are written by `write`. */
+export function writeMessageField(writer: BinaryWriter, field: number, write: () => void): void {
+  writer.tag(field, WireType.LengthDelimited).fork()
+  write()
+  writer.join()
+}
+
+/** `BinaryReader` throws a `RangeError` at the end of its input and a plain `Error` for anything else. */
+function orWireError<T>(read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    const code = error instanceof RangeError ? 'ERR_TRUNCATED' : 'ERR_BAD_PACKET'
+    throw new WireError(code, `malformed protobuf: ${(error as Error).message}`)
+  }
+}

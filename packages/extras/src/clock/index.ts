@@ -1,0 +1,238 @@
+import type { Finding } from 'hearsay'
+import {
+  badOption,
+  checkDelay,
+  checkOptionTypes,
+  checkString,
+  HearsayError,
+  resolveNumericOptions,
+} from 'hearsay-common'
+import { Waiters } from 'hearsay-common/io'
+import type { PeerId } from 'hearsay/core'
+import type { MountedProtocol, Plugin, PluginContext } from 'hearsay/plugin-api'
+import { ClockLayer, type ClockOptions } from './clock-layer.ts'
+import { CLOCK_PROTOCOL, type ClockEvent, MAX_REFERENCES } from './protocol.ts'
+import { betterReading, type ClockReading, errorAt } from './reading.ts'
+
+export type { ClockOptions }
+
+const DEFAULTS: ClockOptions = { intervalMs: 1000, references: 15, minMembers: 1 }
+const LIMITS = {
+  intervalMs: { min: 10, max: 3_600_000 },
+  references: { min: 1, max: MAX_REFERENCES, integer: true },
+  minMembers: { min: 1, max: 1_000_000, integer: true },
+}
+/** The largest backward correction for which the cluster time stands still, and the largest offset without a finding. */
+const TOLERANCE_MS = 1000
+const DEFAULT_TIMEOUT_MS = 30_000
+const SAMPLES = 8
+const RETRY_MS = 250
+
+/** The limits of a wait for the cluster time or for a member's responses. */
+export interface ClockWaitOptions {
+  readonly signal?: AbortSignal | undefined
+  /** Default: 30,000 milliseconds. */
+  readonly timeoutMs?: number | undefined
+}
+
+/** An estimate of another clock, relative to this node's wall clock. */
+export interface ClockOffset {
+  /** How far the other clock is ahead, in milliseconds. */
+  readonly offsetMs: number
+  /** The true offset is within this many milliseconds of `offsetMs`. */
+  readonly errorMs: number
+}
+
+/** The cluster time. Before the first synchronization it is this node's wall clock, and `errorMs` is `Infinity`. */
+export interface ClusterTime extends ClockOffset {
+  /** Milliseconds since the Unix epoch, with a fraction. */
+  readonly timeMs: number
+  /** False while the node extrapolates an earlier cluster time, to which `errorMs` then refers. */
+  readonly isSynchronized: boolean
+  /** The names of the members whose wall clocks define the cluster time. */
+  readonly references: readonly string[]
+}
+
+/** What {@link clock} adds to a node. */
+export interface ClockApi {
+  readonly clock: ClusterClock
+}
+
+/**
+ * Adds `node.clock`: a common time for the members that have this plugin, and the offsets between their wall clocks. It
+ * uses NTP's exchange (RFC 5905), and never sets the machine's clock.
+ *
+ * @throws {OptionError} If an option is invalid.
+ * @example
+ * const node = await createNode({ plugins: [clock()] })
+ * await node.clock.ready()
+ * await node.clock.waitUntil(node.clock.now() + 100)
+ */
+export function clock(options: Partial<ClockOptions> = {}): Plugin<ClockApi> {
+  const settings = resolveNumericOptions('clock', DEFAULTS, LIMITS, options)
+  return {
+    name: 'clock',
+    setup(context) {
+      const { host, settings: node } = context
+      const mounted = context.mount(
+        CLOCK_PROTOCOL,
+        (env, peers) => new ClockLayer(env, peers, host, node.name, settings, context.trust !== undefined),
+      )
+      const onJoined = (): void => {
+        if (!context.node.isClosed) context.run(() => mounted.layer.onJoined())
+      }
+      context.hook('start', () => void context.node.ready.then(onJoined, () => {}))
+      mounted.on('invalid', () => context.countDrop('ERR_BAD_VALUE'))
+      const api = new ClusterClock(context, mounted)
+      context.diagnose(() => skewFindings(api.read()))
+      return { clock: api }
+    },
+  }
+}
+
+/**
+ * `node.clock`. The cluster time is the median of the wall clocks of up to 15 live members.
+ *
+ * @example
+ * await node.clock.ready()
+ * console.log(new Date(node.clock.now()))
+ */
+export class ClusterClock {
+  readonly #context: PluginContext
+  readonly #mounted: MountedProtocol<ClockLayer, ClockEvent>
+  readonly #waiters: Waiters
+  /** The running calls of {@link measure}. */
+  readonly #measurements = new Set<{ readonly peer: PeerId | undefined; readonly samples: ClockReading[] }>()
+  #latestMs = Number.NEGATIVE_INFINITY
+
+  /** @internal Use the {@link clock} plugin. */
+  constructor(context: PluginContext, mounted: MountedProtocol<ClockLayer, ClockEvent>) {
+    this.#context = context
+    this.#mounted = mounted
+    this.#waiters = new Waiters(context.host)
+    context.hook('close', () => this.#waiters.close(new HearsayError('ERR_CLOSED', 'the node was closed')))
+    mounted.on('updated', () => this.#waiters.notify())
+    mounted.on('sample', ({ peer, reading }) => {
+      for (const measurement of this.#measurements) if (measurement.peer === peer) measurement.samples.push(reading)
+      this.#waiters.notify()
+    })
+  }
+
+  /**
+   * Returns the cluster time in milliseconds since the Unix epoch, or this node's wall clock before {@link ready}. After
+   * that, it stands still during a backward correction of up to a second, and steps back only for a larger one.
+   *
+   * @example
+   * const deadline = node.clock.now() + 5000
+   */
+  now(): number {
+    return this.read().timeMs
+  }
+
+  /**
+   * Returns {@link now} with its error bound, and its offset from this node's wall clock.
+   *
+   * @example
+   * const { offsetMs, errorMs } = node.clock.read()
+   */
+  read(): ClusterTime {
+    const { layer } = this.#mounted
+    const { own, cluster } = layer.read()
+    const now = own.takenAt
+    const estimateMs = now + (cluster ?? own).offsetMs
+    const timeMs = this.#latestMs - estimateMs > TOLERANCE_MS ? estimateMs : Math.max(estimateMs, this.#latestMs)
+    if (cluster !== undefined) this.#latestMs = timeMs
+    return {
+      timeMs,
+      offsetMs: timeMs - (now + own.offsetMs),
+      errorMs: cluster === undefined ? Number.POSITIVE_INFINITY : errorAt(cluster, now) + timeMs - estimateMs,
+      isSynchronized: layer.isSynchronized,
+      references: [...layer.references.values()],
+    }
+  }
+
+  /**
+   * Resolves once this node has had a cluster time: it has joined, has seen `minMembers` and has read the references.
+   *
+   * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED` or `ERR_CLOSED`.
+   * @example
+   * await node.clock.ready({ timeoutMs: 5000 })
+   */
+  async ready(options: ClockWaitOptions = {}): Promise<void> {
+    const limits = checkWait(options)
+    if (await this.#waiters.wait(() => Number.isFinite(this.read().errorMs), limits)) return
+    const advice = 'check that it has joined, and that at least minMembers live members have the clock plugin'
+    throw new HearsayError('ERR_TIMEOUT', `this node has no cluster time after ${limits.timeoutMs} ms: ${advice}`)
+  }
+
+  /**
+   * Waits for {@link ready}, and then until {@link now} has reached `timeMs`. It follows corrections during the wait.
+   *
+   * @param options - `timeoutMs` limits only the wait for {@link ready}.
+   * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED` or `ERR_CLOSED`.
+   * @example
+   * await node.clock.waitUntil(Math.ceil(node.clock.now() / 60_000) * 60_000) // the next full minute
+   */
+  async waitUntil(timeMs: number, options: ClockWaitOptions = {}): Promise<void> {
+    if (!Number.isFinite(timeMs)) throw badOption('the time must be a finite number of milliseconds since the epoch')
+    await this.ready(options)
+    for (let leftMs = timeMs - this.now(); leftMs > 0; leftMs = timeMs - this.now())
+      await this.#nextChange(leftMs, options.signal)
+  }
+
+  /**
+   * Measures a member's wall clock with eight exchanges, and returns the result of the fastest. Its `errorMs` is half of
+   * that round trip plus 2 ms. At the timeout, it uses the exchanges that have completed.
+   *
+   * @param member - The name of another live member that has the plugin.
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if there is no such member, or it fails or restarts meanwhile; `ERR_TIMEOUT`
+   *   without any response; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const { offsetMs, errorMs } = await node.clock.measure('db-1')
+   */
+  async measure(member: string, options: ClockWaitOptions = {}): Promise<ClockOffset> {
+    const { signal, timeoutMs } = checkWait(options)
+    const { host } = this.#context
+    const { layer, peers } = this.#mounted
+    const peer = peers.peerOf(checkString('a member name', member))
+    const instance = peer === undefined ? undefined : peers.instanceOf(peer)
+    const samples: ClockReading[] = []
+    const measurement = { peer, samples }
+    this.#measurements.add(measurement)
+    try {
+      for (const deadline = host.now() + timeoutMs; samples.length < SAMPLES && host.now() < deadline; ) {
+        this.#context.assertOpen()
+        if (peer === undefined || peers.instanceOf(peer) !== instance)
+          throw new HearsayError('ERR_UNAVAILABLE', `"${member}" is not another live member with the clock plugin`)
+        const count = samples.length
+        this.#context.run(() => layer.request(peer))
+        const retryMs = Math.min(RETRY_MS, deadline - host.now())
+        await this.#waiters.wait(() => samples.length > count, { signal, timeoutMs: retryMs })
+      }
+    } finally {
+      this.#measurements.delete(measurement)
+    }
+    if (samples.length === 0) throw new HearsayError('ERR_TIMEOUT', `"${member}" did not respond in ${timeoutMs} ms`)
+    const best = samples.reduce(betterReading)
+    const { own } = layer.read()
+    return { offsetMs: best.offsetMs - own.offsetMs, errorMs: errorAt(best, own.takenAt) + own.errorMs }
+  }
+
+  async #nextChange(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+    let checks = 0
+    await this.#waiters.wait(() => checks++ > 0, { signal, timeoutMs })
+  }
+}
+
+function checkWait(options: ClockWaitOptions): ClockWaitOptions & { readonly timeoutMs: number } {
+  checkOptionTypes(options, { timeoutMs: ['number'], signal: ['object'] })
+  checkDelay('timeoutMs', options.timeoutMs)
+  return { signal: options.signal, timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS }
+}
+
+function skewFindings({ offsetMs, errorMs }: ClusterTime): Finding[] {
+  if (Math.abs(offsetMs) - errorMs <= TOLERANCE_MS) return []
+  const skew = `${(Math.abs(offsetMs) / 1000).toFixed(1)} s ${offsetMs > 0 ? 'behind' : 'ahead of'}`
+  const advice = 'Check the time service (NTP) of this machine.'
+  return [{ code: 'ERR_CLOCK_SKEW', message: `This node's wall clock is ${skew} the cluster time.`, advice }]
+}

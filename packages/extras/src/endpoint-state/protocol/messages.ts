@@ -1,0 +1,65 @@
+import type { Message, PeerId } from 'hearsay/core'
+
+/** The tags of the endpoint gossip messages. */
+export const ENDPOINT_TAGS = {
+  syn: 0,
+  ack: 1,
+  ack2: 2,
+} as const
+
+/** A key-value pair that an endpoint publishes. */
+export interface EndpointValue {
+  readonly key: string
+  readonly value: Uint8Array
+  /** An endpoint's heartbeats and values share one version counter. */
+  readonly version: number
+}
+
+/** Summarizes what a node knows about an endpoint. */
+export interface EndpointDigest {
+  readonly peer: PeerId
+  /** Increases each time the endpoint restarts. */
+  readonly generation: number
+  /** The highest known version in this generation. */
+  readonly version: number
+}
+
+/** The updates to one endpoint that a peer lacks. */
+export interface EndpointDelta {
+  readonly peer: PeerId
+  readonly generation: number
+  /** The version that the receiver must already have. */
+  readonly base: number
+  /** The version of the last heartbeat, or {@link GONE} if the endpoint has left or was removed. */
+  readonly heartbeat: number
+  /** All values with a version above `base`. */
+  readonly values: readonly EndpointValue[]
+}
+
+/** The tombstone version. No heartbeat of the same generation can supersede it. */
+export const GONE = 0x10000000000000
+
+/** Starts an exchange with the sender's digests. */
+export interface Syn extends Message {
+  readonly tag: typeof ENDPOINT_TAGS.syn
+  readonly digests: readonly EndpointDigest[]
+  /** Set by a starting node that requests the cluster state without joining yet. */
+  readonly isShadow: boolean
+}
+
+/** The response to a {@link Syn}: the deltas that its sender lacks, and requests for those it has. */
+export interface Ack extends Message {
+  readonly tag: typeof ENDPOINT_TAGS.ack
+  /** The endpoints for which the receiver has newer state, each with the version to send from. */
+  readonly requests: readonly EndpointDigest[]
+  readonly deltas: readonly EndpointDelta[]
+}
+
+/** The deltas that an {@link Ack} requested. */
+export interface Ack2 extends Message {
+  readonly tag: typeof ENDPOINT_TAGS.ack2
+  readonly deltas: readonly EndpointDelta[]
+}
+
+/** The messages that endpoint gossip sends. */
+export type EndpointMessage = Syn | Ack | Ack2

@@ -1,0 +1,95 @@
+import type { PeerId } from 'hearsay/core'
+import { type MessageId, type PubSubMessage, sizeOfMessage } from './messages.ts'
+
+interface CacheEntry {
+  readonly message: PubSubMessage
+  /** The number of times each peer has requested the message. */
+  readonly requests: Map<PeerId, number>
+}
+
+interface WindowEntry {
+  readonly id: MessageId
+  readonly topic: string
+}
+
+/**
+ * The messages of the last few heartbeats (gossipsub v1.0, "Message cache"). Messages in the newest windows are
+ * announced, and all can be requested. Also bounded by size; the oldest are evicted first.
+ */
+export class MessageCache {
+  readonly #gossip: number
+  readonly #maxBytes: number
+  readonly #entries = new Map<MessageId, CacheEntry>()
+  /** Newest window first. */
+  readonly #windows: WindowEntry[][]
+  #bytes = 0
+
+  /**
+   * @param length - The number of windows kept.
+   * @param gossip - The number of windows announced.
+   */
+  constructor(length: number, gossip: number, maxBytes: number) {
+    this.#gossip = gossip
+    this.#maxBytes = maxBytes
+    this.#windows = Array.from({ length }, () => [])
+  }
+
+  get size(): number {
+    return this.#entries.size
+  }
+
+  /** The approximate size of the cached messages, in bytes. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  put(id: MessageId, message: PubSubMessage): void {
+    if (this.#entries.has(id)) return
+    this.#entries.set(id, { message, requests: new Map() })
+    this.#windows[0]?.push({ id, topic: message.topic ?? '' })
+    this.#bytes += sizeOfMessage(message)
+    for (const oldest of this.#entries.keys()) {
+      if (this.#bytes <= this.#maxBytes) break
+      this.#drop(oldest)
+    }
+  }
+
+  get(id: MessageId): PubSubMessage | undefined {
+    return this.#entries.get(id)?.message
+  }
+
+  /**
+   * Returns a message for a peer's request, or `undefined` if it is not cached or the peer has reached `limit`
+   * requests.
+   */
+  take(id: MessageId, peer: PeerId, limit: number): PubSubMessage | undefined {
+    const entry = this.#entries.get(id)
+    if (entry === undefined) return undefined
+    const requests = entry.requests.get(peer) ?? 0
+    if (requests >= limit) return undefined
+    entry.requests.set(peer, requests + 1)
+    return entry.message
+  }
+
+  /** Returns the ids to announce for a topic, newest window first. */
+  gossipIds(topic: string): MessageId[] {
+    const ids: MessageId[] = []
+    for (const window of this.#windows.slice(0, this.#gossip)) {
+      for (const item of window) if (item.topic === topic && this.#entries.has(item.id)) ids.push(item.id)
+    }
+    return ids
+  }
+
+  /** Drops the oldest window. Called at each heartbeat. */
+  shift(): void {
+    for (const { id } of this.#windows.pop() ?? []) this.#drop(id)
+    this.#windows.unshift([])
+  }
+
+  #drop(id: MessageId): void {
+    const entry = this.#entries.get(id)
+    if (entry === undefined) return
+    this.#entries.delete(id)
+    this.#bytes -= sizeOfMessage(entry.message)
+  }
+}

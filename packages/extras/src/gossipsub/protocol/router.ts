@@ -1,0 +1,154 @@
+import { sampleItems } from 'hearsay-common'
+import type { Env, PeerId } from 'hearsay/core'
+import { PruneBackoffs } from './backoffs.ts'
+import { type GossipSubCounters, createCounters } from './counters.ts'
+import { LazyLinks } from './lazy-links.ts'
+import { MessageCache } from './message-cache.ts'
+import { type MessageId, type PeerInfo, type Prune, PUBSUB_TAGS, type PubSubMessage, type Rpc } from './messages.ts'
+import type { GossipSubModes, GossipSubOptions } from './options.ts'
+import { PeerScores, type ScoreSources } from './peer-scores.ts'
+import { PeerTable } from './peer-table.ts'
+import { GossipPromises } from './promises.ts'
+import { PublishQueue } from './publish-queue.ts'
+import type { PeerScoreOptions } from './score-options.ts'
+import { SeenMessages } from './seen-messages.ts'
+
+/** The state of a subscribed topic. */
+export interface Mesh {
+  readonly topic: string
+  /** The peers with which full messages are exchanged. */
+  readonly peers: Set<PeerId>
+  readonly backoffs: PruneBackoffs
+  readonly links: LazyLinks
+}
+
+/** The state of a topic that this node publishes to without subscribing. */
+export interface Fanout {
+  readonly peers: Set<PeerId>
+  publishedAt: number
+}
+
+/** Information about peers that a runtime can supply. */
+export interface PeerSources extends ScoreSources {
+  /** Returns whether this node dialed the peer. */
+  readonly isOutbound?: (peer: PeerId) => boolean
+  /** Returns the record that lets other nodes connect to the peer, for peer exchange. */
+  readonly describe?: (peer: PeerId) => PeerInfo | undefined
+  /** Called with the peers offered by a trusted peer, so that the runtime can connect to them. */
+  readonly onPeerExchange?: (topic: string, peers: readonly PeerInfo[], by: PeerId) => void
+}
+
+/** The state shared by the components of {@link GossipSub}: subscriptions, meshes, scores and message caches. */
+export class GossipSubRouter {
+  readonly env: Env<Rpc>
+  readonly options: GossipSubOptions
+  readonly modes: GossipSubModes
+  readonly thresholds: PeerScoreOptions
+  readonly sources: PeerSources
+  readonly peers: PeerTable = new PeerTable()
+  readonly meshes: Map<string, Mesh> = new Map()
+  readonly fanouts: Map<string, Fanout> = new Map()
+  readonly scores: PeerScores
+  readonly cache: MessageCache
+  readonly seen: SeenMessages
+  readonly queue: PublishQueue
+  readonly promises: GossipPromises = new GossipPromises()
+  readonly counters: GossipSubCounters = createCounters()
+  readonly random: () => number
+  /** The number of heartbeats so far. */
+  tick = 0
+
+  constructor(
+    env: Env<Rpc>,
+    options: GossipSubOptions,
+    modes: GossipSubModes,
+    thresholds: PeerScoreOptions,
+    sources: PeerSources,
+  ) {
+    this.env = env
+    this.options = options
+    this.modes = modes
+    this.thresholds = thresholds
+    this.sources = sources
+    this.random = () => env.random()
+    this.scores = new PeerScores(thresholds, sources)
+    this.cache = new MessageCache(options.historyLength, options.historyGossip, options.maxCachedBytes)
+    this.seen = new SeenMessages(options.seenTtlMs, options.maxSeenIds)
+    this.queue = new PublishQueue(options.queueTtlMs, options.maxQueuedBytes, options.d)
+  }
+
+  scoreOf = (peer: PeerId): number => this.scores.scoreOf(peer)
+
+  createMesh(topic: string): Mesh {
+    const { trees } = this.options
+    const mesh = { topic, peers: new Set<PeerId>(), backoffs: new PruneBackoffs(), links: new LazyLinks(trees) }
+    this.meshes.set(topic, mesh)
+    return mesh
+  }
+
+  /** Adds a peer to a mesh. The caller notifies the peer. */
+  graft(mesh: Mesh, peer: PeerId): void {
+    mesh.peers.add(peer)
+    this.scores.graft(peer, mesh.topic, this.env.now())
+  }
+
+  /** Removes a peer from a mesh. The caller notifies the peer. */
+  prune(mesh: Mesh, peer: PeerId, backoffMs: number): void {
+    if (mesh.peers.delete(peer)) this.scores.prune(peer, mesh.topic)
+    mesh.links.remove(peer)
+    mesh.backoffs.set(peer, this.env.now() + backoffMs)
+  }
+
+  /** Returns the topic's peers that may be grafted. */
+  candidates(mesh: Mesh): PeerId[] {
+    const now = this.env.now() - this.options.heartbeatMs // allow for the peer's clock running slower
+    return [...this.peers.subscribers(mesh.topic)].filter((peer) => {
+      return !mesh.peers.has(peer) && mesh.backoffs.remainingMs(peer, now) === 0 && this.scoreOf(peer) >= 0
+    })
+  }
+
+  /** Creates a prune with a backoff and, optionally, peer exchange. */
+  createPrune(topic: string, peer: PeerId, backoffMs: number, withPeerExchange: boolean): Prune {
+    const peers = withPeerExchange ? this.#peerExchange(topic, peer) : []
+    return { topic, peers, backoffS: Math.ceil(backoffMs / 1000) }
+  }
+
+  /**
+   * Sends a message to the peers that are not excluded and have not sent IDONTWANT. Returns the number of recipients.
+   */
+  sendMessage(id: MessageId, message: PubSubMessage, peers: Iterable<PeerId>, exclude: readonly PeerId[] = []): number {
+    const rpc: Rpc = { tag: PUBSUB_TAGS.rpc, publish: [message] }
+    let count = 0
+    for (const peer of peers) {
+      if (exclude.includes(peer) || this.peers.get(peer)?.unwanted.has(id) === true) continue
+      this.send(peer, rpc)
+      count++
+    }
+    this.counters.messagesSent += count
+    return count
+  }
+
+  /** Sends an RPC, over a stream if it is large or must not be lost. */
+  send(peer: PeerId, rpc: Rpc): void {
+    const { control } = rpc
+    const mustArrive =
+      rpc.subscriptions !== undefined ||
+      control?.graft !== undefined ||
+      control?.prune !== undefined ||
+      control?.choke !== undefined
+    const isSmall = !mustArrive && this.env.sizeOf(rpc) <= this.env.packetBudget
+    this.env.send(peer, rpc, isSmall ? 'datagram' : 'stream')
+  }
+
+  /** Adds behavior penalties to a peer's score. */
+  penalize(peer: PeerId, times = 1): void {
+    this.scores.penalize(peer, times)
+  }
+
+  #peerExchange(topic: string, peer: PeerId): PeerInfo[] {
+    const { describe } = this.sources
+    if (describe === undefined) return []
+    const others = [...this.peers.subscribers(topic)].filter((other) => other !== peer && this.scoreOf(other) >= 0)
+    return sampleItems(others, this.options.prunePeers, this.random).flatMap((other) => describe(other) ?? [])
+  }
+}

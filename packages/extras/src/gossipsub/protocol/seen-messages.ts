@@ -1,0 +1,56 @@
+import type { PeerId } from 'hearsay/core'
+import type { MessageId } from './messages.ts'
+
+/** The validation state of a received message. */
+export interface Seen {
+  state: 'undecided' | 'accepted' | 'rejected' | 'ignored'
+  /** When the message was accepted, in milliseconds. */
+  acceptedAt: number
+  /** The peers that delivered the message, in order. Bounded, but sufficient for scoring. */
+  readonly via: PeerId[]
+}
+
+/**
+ * The ids of received messages, kept for between one and two TTLs in two generations, of which the older is dropped as
+ * a whole. Never holds more than `maxEntries`.
+ */
+export class SeenMessages {
+  readonly #ttlMs: number
+  readonly #maxEntries: number
+  #current = new Map<MessageId, Seen>()
+  #previous = new Map<MessageId, Seen>()
+  #rotatedAt = 0
+
+  constructor(ttlMs: number, maxEntries: number) {
+    this.#ttlMs = ttlMs
+    this.#maxEntries = maxEntries
+  }
+
+  get size(): number {
+    return this.#current.size + this.#previous.size
+  }
+
+  get(id: MessageId): Seen | undefined {
+    return this.#current.get(id) ?? this.#previous.get(id)
+  }
+
+  /** Adds a new message. */
+  add(id: MessageId, via: PeerId, now: number): Seen {
+    this.rotate(now)
+    const seen: Seen = { state: 'undecided', acceptedAt: now, via: [via] }
+    this.#current.set(id, seen)
+    return seen
+  }
+
+  /** Drops the older generation if the current one is full or has reached the TTL. */
+  rotate(now: number): void {
+    const isFull = this.#current.size >= this.#maxEntries >> 1
+    if (!isFull && now - this.#rotatedAt < this.#ttlMs) return
+    this.#previous = this.#current
+    this.#current = new Map()
+    this.#rotatedAt = now
+  }
+}
+
+/** Maximum senders tracked per message. */
+export const MAX_SENDERS = 64

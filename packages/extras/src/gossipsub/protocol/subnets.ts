@@ -1,0 +1,35 @@
+import { sha256 } from 'hearsay/core'
+
+/**
+ * Shards keys over a fixed number of topics, as Ethereum does with attestations (consensus-specs, phase0 p2p-interface:
+ * 64 subnets). A node that subscribes to one subnet receives only that share of the messages.
+ */
+export interface Subnets {
+  readonly count: number
+  /** Returns the topic of a subnet. */
+  topicOf(subnet: number): string
+  /** Returns the topic for a key. The result is the same on every node. */
+  topicFor(key: Uint8Array): string
+}
+
+/** Ethereum's ATTESTATION_SUBNET_COUNT. */
+const ATTESTATION_SUBNETS = 64
+
+/**
+ * Creates subnets with the topics `<name>_0`, `<name>_1` and so on.
+ *
+ * @param count - From 1 to 2^32. The modulo bias is below count / 2^48.
+ * @throws {RangeError} If `count` is out of range.
+ */
+export function subnets(name: string, count: number = ATTESTATION_SUBNETS): Subnets {
+  if (!Number.isInteger(count) || count < 1 || count > 0x100000000) {
+    throw new RangeError(`count is ${count}, but must be an integer from 1 to 2^32`)
+  }
+  const topicOf = (subnet: number): string => `${name}_${subnet}`
+  return { count, topicOf, topicFor: (key) => topicOf(subnetOf(key, count)) }
+}
+
+function subnetOf(key: Uint8Array, count: number): number {
+  const view = new DataView(sha256(key).buffer)
+  return (view.getUint32(0) * 0x10000 + view.getUint16(4)) % count
+}

@@ -1,0 +1,176 @@
+import {
+  checkedPayload,
+  checkOptionTypes,
+  checkSignalOption,
+  checkString,
+  checkText,
+  decodeUtf8,
+  HearsayError,
+  toHex,
+} from 'hearsay-common'
+import type { PeerId, TopicMessageEvent } from 'hearsay/core'
+import {
+  assertCanSend,
+  BestEffortDrain,
+  type Context,
+  judge,
+  type Judgment,
+  type MountedProtocol,
+  nameOf,
+  type SendOptions,
+  warnOfCallback,
+} from 'hearsay/plugin-api'
+import type { GossipsubSettings } from './options.ts'
+import type { GossipSub } from './protocol/gossip-sub.ts'
+import type { MessageId, PubSubMessage } from './protocol/messages.ts'
+import { topicQueue } from './protocol/protocol.ts'
+import { ReceivedNumbers } from './received-numbers.ts'
+import { type GossipsubMessage, type GossipsubSubscribeOptions, GossipsubSubscription } from './subscription.ts'
+
+/** The result of `node.gossipsub.publish()`. */
+export interface GossipsubReceipt {
+  readonly id: string
+  /** The number of members that the message was sent to directly. */
+  readonly sentTo: number
+  /** Whether no other subscriber is known, so that the message waits up to `queueTtlMs` for one. */
+  readonly isQueued: boolean
+}
+
+/** How long a leaving node stays after its last message: one default heartbeat, and time to answer requests. */
+const LINGER_MS = 1500
+const EMPTY = new Uint8Array(0)
+
+/**
+ * `node.gossipsub`. Its topics are separate from those of `node.topic()`.
+ *
+ * @example
+ * await node.gossipsub.publish('prices', '42.5')
+ */
+export class Gossipsub {
+  readonly #context: Context
+  readonly #mounted: MountedProtocol<GossipSub, TopicMessageEvent>
+  readonly #settings: GossipsubSettings
+  readonly #drain: BestEffortDrain
+  readonly #received = new ReceivedNumbers()
+  readonly #subscriptions = new Map<string, GossipsubSubscription>()
+
+  /** @internal Use the `gossipsub` plugin. */
+  constructor(context: Context, mounted: MountedProtocol<GossipSub, TopicMessageEvent>, settings: GossipsubSettings) {
+    this.#context = context
+    this.#mounted = mounted
+    this.#settings = settings
+    this.#drain = new BestEffortDrain(context, 'gossipsub', LINGER_MS)
+    mounted.on('topic-message', (event) => this.#subscriptions.get(event.topic)?.deliver(this.#toMessage(event)))
+    context.hook('close', () => {
+      for (const subscription of this.#subscriptions.values()) subscription.close()
+    })
+  }
+
+  /**
+   * Subscribes to a topic. The subscription also receives this node's own messages. A node has one subscription per
+   * topic, which can have many listeners and iterators.
+   *
+   * @param topic - 1 to 256 characters.
+   * @throws {HearsayError} `ERR_BUSY` if the topic has an open subscription; `ERR_TOO_LARGE` beyond `maxTopicsPerPeer`
+   *   subscriptions; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * for await (const { from } of node.gossipsub.subscribe('prices')) console.log(from)
+   */
+  subscribe(topic: string, options: GossipsubSubscribeOptions = {}): GossipsubSubscription {
+    const [context, { layer }] = [this.#context, this.#mounted]
+    const { maxTopicLength, maxTopicsPerPeer } = this.#settings.layer.options
+    checkText('topic', topic, maxTopicLength)
+    checkOptionTypes(options, { validate: ['function'], signal: ['object'] })
+    assertCanSend(context, options.signal)
+    if (this.#subscriptions.has(topic))
+      throw new HearsayError('ERR_BUSY', `already subscribed to "${topic}": use that subscription, or close it first`)
+    if (this.#subscriptions.size >= maxTopicsPerPeer)
+      throw new HearsayError('ERR_TOO_LARGE', `this node has reached gossipsub.maxTopicsPerPeer (${maxTopicsPerPeer})`)
+    const subscription = new GossipsubSubscription(context, topic, options, () => {
+      this.#subscriptions.delete(topic)
+      if (!context.node.isClosed) context.run(() => layer.unsubscribe(topic))
+    })
+    this.#subscriptions.set(topic, subscription)
+    context.run(() => layer.subscribe(topic))
+    return subscription
+  }
+
+  /**
+   * Publishes a message to the subscribers of a topic. This node need not be one of them.
+   *
+   * Resolves once the message has been handed to the network and the topic's send queues have room, not when it has
+   * been delivered.
+   *
+   * @param payload - A string (sent as UTF-8) or bytes, at most `maxMessageBytes` (default: 1 MiB).
+   * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const { sentTo } = await node.gossipsub.publish('prices', '42.5')
+   */
+  async publish(topic: string, payload: string | Uint8Array, options: SendOptions = {}): Promise<GossipsubReceipt> {
+    const { signal } = checkSignalOption(options)
+    const { maxTopicLength, maxMessageBytes } = this.#settings.layer.options
+    checkText('topic', topic, maxTopicLength)
+    const bytes = checkedPayload(payload, maxMessageBytes, 'gossipsub.maxMessageBytes')
+    assertCanSend(this.#context, signal)
+    this.#drain.beforeSend()
+    const receipt = this.#context.run(() => this.#mounted.layer.publish(topic, bytes))
+    this.#received.add(receipt.id)
+    await this.#mounted.drained({ key: topicQueue(topic), signal })
+    return { ...receipt, id: formatMessageId(receipt.id) }
+  }
+
+  /** Returns the sorted names of the other members that subscribe to a topic. */
+  subscribers(topic: string): string[] {
+    return this.#names(this.#mounted.layer.peersOf(checkString('a topic', topic)))
+  }
+
+  /** Returns the sorted names of the members in this node's mesh for a topic, to which it forwards messages in full. */
+  mesh(topic: string): string[] {
+    return this.#names(this.#mounted.layer.meshOf(checkString('a topic', topic)))
+  }
+
+  /**
+   * Returns this node's score for each other member that has the plugin, by name. Scores start at 0. A member below 0
+   * is removed from the meshes, and one below `score.graylistThreshold` (default: -80) is ignored.
+   *
+   * @example
+   * for (const [name, score] of node.gossipsub.scores()) if (score < 0) console.warn(`${name} misbehaves`)
+   */
+  scores(): Map<string, number> {
+    const { peers, layer } = this.#mounted
+    return new Map(peers.neighbors.map((peer) => [nameOf(this.#context, peer), layer.scoreOf(peer)]))
+  }
+
+  /** @internal The layer's validation hook. The application's validator runs after the layer has returned. */
+  validate(
+    { topic = '', data = EMPTY, from = EMPTY, hops = 1 }: PubSubMessage,
+    id: MessageId,
+    via: PeerId,
+  ): 'accept' | 'ignore' | 'defer' {
+    if (!this.#received.add(id)) return 'ignore'
+    const validate = this.#subscriptions.get(topic)?.validate
+    if (validate === undefined) return 'accept'
+    const [context, { layer }] = [this.#context, this.#mounted]
+    const message = this.#toMessage({ id, topic, data, via, publisher: from, hops })
+    const { validationTimeoutMs } = this.#settings
+    const report = (result: Judgment): void => {
+      if (typeof result === 'object') warnOfCallback(context, `gossipsub validate ("${topic}")`, result.error)
+      if (!context.node.isClosed) context.run(() => layer.report(id, typeof result === 'object' ? 'ignore' : result))
+    }
+    void Promise.resolve().then(() => judge(context.host, validationTimeoutMs, () => validate(message), report))
+    return 'defer'
+  }
+
+  #toMessage({ id, topic, data, via, publisher = EMPTY, hops = 0 }: Omit<TopicMessageEvent, 'type'>): GossipsubMessage {
+    const from = decodeUtf8(publisher)
+    return { id: formatMessageId(id), topic, payload: data, from, via: nameOf(this.#context, via), hops }
+  }
+
+  #names(peers: readonly PeerId[]): string[] {
+    return peers.map((peer) => nameOf(this.#context, peer)).sort()
+  }
+}
+
+function formatMessageId(id: MessageId): string {
+  return toHex(Uint8Array.from(id, (byte) => byte.charCodeAt(0)))
+}

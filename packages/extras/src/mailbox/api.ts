@@ -1,0 +1,78 @@
+import type { OpenStoreOptions, StoreOptions } from 'hearsay'
+import type { Overrides } from 'hearsay-common'
+
+/** Options for `node.mailbox()`. Use the same ones on all nodes, apart from `durable`. */
+export interface MailboxOptions extends Pick<OpenStoreOptions, 'durable'> {
+  /**
+   * The number of nodes, including this one, that must hold a message or an acknowledgment before its call resolves.
+   * Default: 2, so a cluster of one node needs `replicas: 1`.
+   */
+  readonly replicas?: number | undefined
+  /** The default and maximum time to live of a message, in milliseconds. Default: 7 days. */
+  readonly ttlMs?: number | undefined
+  /**
+   * How long the id of an acknowledged or discarded message is remembered after its expiry time, in milliseconds. It must
+   * exceed the time for which senders retry, plus the difference between the nodes' clocks. Default: 1 day.
+   */
+  readonly dedupeMs?: number | undefined
+  /** The maximum payload size in bytes, up to 1 MiB. Default: 64 KiB. */
+  readonly maxMessageBytes?: number | undefined
+  /** The maximum number of messages per recipient, including expired ones that are not yet discarded. Default: 10,000. */
+  readonly maxMessages?: number | undefined
+  /** Settings of the underlying replicated store, such as `maxKeys` or `periodMs`. */
+  readonly store?: Overrides<Omit<StoreOptions, 'maxValueBytes'>> | undefined
+}
+
+/** Options for {@link Mailbox.ack} and {@link Mailbox.discard}. */
+export interface MailboxWriteOptions {
+  /** Overrides {@link MailboxOptions.replicas} for this call. */
+  readonly replicas?: number | undefined
+  /** How long to wait for the replicas, in milliseconds. The call is not undone on timeout. Default: 30,000. */
+  readonly timeoutMs?: number | undefined
+  /** Stops waiting for the replicas. The call is not undone. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Options for {@link Mailbox.send}. */
+export interface MailboxSendOptions extends MailboxWriteOptions {
+  /**
+   * Identifies the message among all those to the same recipient, in 1 to 128 bytes of UTF-8. Pass it to be able to retry.
+   * Default: a random id.
+   */
+  readonly id?: string | undefined
+  /** The time to live in milliseconds. Default and maximum: {@link MailboxOptions.ttlMs}. */
+  readonly ttlMs?: number | undefined
+}
+
+/** The state of a message. An `expired` message may or may not have been discarded yet. */
+export type MailboxStatus = 'pending' | 'acknowledged' | 'expired'
+
+/** The result of {@link Mailbox.send}. */
+export interface MailboxSendResult {
+  readonly id: string
+  /** Whether this node already knew the id. The payload of the earlier call is kept. */
+  readonly isDuplicate: boolean
+}
+
+/** A message that has not been acknowledged. */
+export interface MailboxMessage {
+  /** The recipient. */
+  readonly to: string
+  readonly id: string
+  readonly payload: Uint8Array
+  /** The payload, decoded as UTF-8. */
+  readonly text: string
+  /** When the message was sent, in milliseconds since the Unix epoch, by the clock of the node that accepted it. */
+  readonly sentAt: number
+  /** `sentAt` plus the time to live. */
+  readonly expiresAt: number
+}
+
+/** A message that will not be delivered any more. */
+export interface ExpiredMessage extends MailboxMessage {
+  /**
+   * `'ttl'` if its time to live has passed. `'quarantine'` if this node was away for so long that the others no longer know
+   * whether the message was acknowledged.
+   */
+  readonly reason: 'ttl' | 'quarantine'
+}

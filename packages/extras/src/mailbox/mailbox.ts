@@ -1,0 +1,413 @@
+import type { Finding, LeaveOptions, LeaveResult, StoredEntry } from 'hearsay'
+import {
+  assertNotAborted,
+  badOption,
+  checkedPayload,
+  checkName,
+  checkOptionTypes,
+  checkSignalOption,
+  HearsayError,
+  type Steps,
+  toHex,
+} from 'hearsay-common'
+import { type Context, decodeText, type ReplicatedStore, runInTurns, validateAckOptions } from 'hearsay/plugin-api'
+import type {
+  ExpiredMessage,
+  MailboxMessage,
+  MailboxSendOptions,
+  MailboxSendResult,
+  MailboxStatus,
+  MailboxWriteOptions,
+} from './api.ts'
+import { type MessageSource, MessageStream } from './message-stream.ts'
+import { type PendingEntry, PendingIndex } from './pending-index.ts'
+import { keyOf, type MailboxRecord, type MessageRecord, prevailing } from './records.ts'
+
+/** The numeric options of a mailbox, with defaults applied. */
+export type MailboxSettings = Readonly<
+  Record<'replicas' | 'ttlMs' | 'dedupeMs' | 'maxMessageBytes' | 'maxMessages', number>
+>
+
+type Abortable = { readonly signal?: AbortSignal | undefined }
+
+/** Expiry is polled, because the wall clock can jump. */
+const EXPIRY_POLL_MS = 1000
+const DEFAULT_TIMEOUT_MS = 30_000
+/** How long an expired message may wait for `discard()` before that is a finding. */
+const OVERDUE_MS = 600_000
+
+/**
+ * Holds messages for recipients that are often offline, until they acknowledge them. Every node that opens the mailbox has
+ * all messages, so a recipient can use any node.
+ *
+ * @example
+ * const node = await createNode({ plugins: [mailbox()] })
+ * const mail = await node.mailbox('chat', { replicas: 1 })
+ * await mail.send('bob', 'hello', { id: 'alice/1' })
+ * for await (const message of mail.receive('bob')) await mail.ack(message.to, message.id)
+ */
+export class Mailbox implements AsyncDisposable {
+  readonly name: string
+  readonly #context: Context
+  readonly #store: ReplicatedStore<MailboxRecord>
+  readonly #settings: MailboxSettings
+  readonly #index = new PendingIndex()
+  /** The functions that end the open iterators. */
+  readonly #streams = new Set<() => void>()
+
+  private constructor(
+    context: Context,
+    name: string,
+    store: ReplicatedStore<MailboxRecord>,
+    settings: MailboxSettings,
+  ) {
+    this.name = name
+    this.#context = context
+    this.#store = store
+    this.#settings = settings
+  }
+
+  /** @internal Use `node.mailbox`. */
+  static async open(
+    context: Context,
+    name: string,
+    store: ReplicatedStore<MailboxRecord>,
+    settings: MailboxSettings,
+    onClosed: (mailbox: Mailbox) => void,
+  ): Promise<Mailbox> {
+    const { host } = context
+    const mailbox = new Mailbox(context, name, store, settings)
+    void mailbox.#follow().then(() => onClosed(mailbox))
+    await runInTurns(host, mailbox.#load(), () => new Promise((resolve) => host.defer(resolve)))
+    return mailbox
+  }
+
+  /** @internal Reports expired messages that the application does not collect. */
+  static findingsOf(mailbox: Mailbox): Finding[] {
+    const limit = mailbox.#now() - OVERDUE_MS
+    let count = 0
+    for (const { expiresAt } of mailbox.#index.all()) if (expiresAt < limit) count++
+    const message = `mailbox "${mailbox.name}" holds messages that expired over ten minutes ago: ${count}`
+    const advice = 'Read them from expired() and call discard() for each, or they fill the mailbox'
+    return count === 0 || mailbox.isClosed ? [] : [{ code: 'ERR_MAILBOX_EXPIRED', message, advice }]
+  }
+
+  /** Whether the mailbox or its node has been closed. */
+  get isClosed(): boolean {
+    return this.#store.isClosed
+  }
+
+  /** The number of messages on this node that are neither acknowledged nor discarded, for all recipients. */
+  get size(): number {
+    return this.#index.size
+  }
+
+  /**
+   * Stores a message for a recipient. Resolves when `replicas` nodes hold it. After `ERR_TIMEOUT`, `ERR_ABORTED`, `ERR_FILE`
+   * or `ERR_CLOSED`, the message may still be delivered: retry with the same `id`, on any node.
+   *
+   * @param to - Any name of 1 to 128 bytes of UTF-8. Recipients need not be registered.
+   * @param payload - A string (stored as UTF-8) or bytes, at most `maxMessageBytes`.
+   * @throws {HearsayError} Also `ERR_TOO_LARGE`; `ERR_MAILBOX_FULL` if the recipient has `maxMessages` messages;
+   *   `ERR_STORE_FULL`; `ERR_CORRUPT`; `ERR_BAD_OPTION`. After these, nothing was stored.
+   * @example
+   * const mail = await node.mailbox('chat')
+   * await mail.send('bob', 'hello', { id: 'alice/1', ttlMs: 3_600_000 })
+   */
+  async send(to: string, payload: string | Uint8Array, options: MailboxSendOptions = {}): Promise<MailboxSendResult> {
+    const number = ['number'] as const
+    checkOptionTypes(options, {
+      id: ['string'],
+      ttlMs: number,
+      replicas: number,
+      timeoutMs: number,
+      signal: ['object'],
+    })
+    const { ttlMs: maxTtlMs, maxMessageBytes, maxMessages } = this.#settings
+    const { id = toHex(this.#context.host.crypto.randomBytes(16)), ttlMs = maxTtlMs, ...writeOptions } = options
+    validateAckOptions(writeOptions)
+    if (!(ttlMs > 0 && ttlMs <= maxTtlMs))
+      throw badOption(`ttlMs is ${ttlMs}, but must be above 0 and at most the mailbox's ttlMs of ${maxTtlMs}`)
+    const key = keyOf(to, id)
+    const bytes = checkedPayload(payload, maxMessageBytes, 'maxMessageBytes')
+    const known = this.#read(key)
+    if (known !== undefined) {
+      // The earlier call may not have reached its replicas, so the message is written again.
+      if (known.state === 'pending') await this.#write(key, known, writeOptions)
+      return { id, isDuplicate: true }
+    }
+    const earlier = this.#index.of(to)
+    if (earlier.size >= maxMessages) {
+      const advice = 'retry when some have been acknowledged or discarded, or raise maxMessages'
+      throw new HearsayError(
+        'ERR_MAILBOX_FULL',
+        `${JSON.stringify(to)} already has ${earlier.size} messages: ${advice}`,
+      )
+    }
+    const sentAt = this.#now()
+    let position = sentAt
+    for (const entry of earlier) position = Math.max(position, entry.position + 1)
+    const expiresAt = sentAt + Math.ceil(ttlMs)
+    await this.#write(key, { state: 'pending', to, id, payload: bytes, sentAt, position, expiresAt }, writeOptions)
+    return { id, isDuplicate: false }
+  }
+
+  /**
+   * Iterates over a recipient's stored messages, oldest first, and then over new ones as they arrive. It starts when the
+   * mailbox is {@link ready}, and rejects if that does. One iterator yields a message once, and every new iterator yields it
+   * again until it is acknowledged or expires. It finishes when the signal aborts or the mailbox closes.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION`
+   * @example
+   * const mail = await node.mailbox('chat')
+   * for await (const { id, text } of mail.receive('bob')) {
+   *   console.log(text)
+   *   await mail.ack('bob', id)
+   * }
+   */
+  receive(to: string, options: Abortable = {}): AsyncIterableIterator<MailboxMessage> {
+    checkName('recipient', to)
+    const yielded = new WeakSet<PendingEntry>()
+    let [wakeUp, cancelPoll] = [(): void => {}, (): void => {}]
+    const scan = (): Iterator<MailboxMessage> => {
+      const [entries, now] = [this.#index.of(to), this.#now()]
+      cancelPoll()
+      // A message that looks expired is pending again if a fast clock is corrected.
+      if ([...entries].some(({ expiresAt }) => expiresAt <= now))
+        cancelPoll = this.#context.host.schedule(EXPIRY_POLL_MS, wakeUp)
+      return this.#scan(entries, yielded, false)
+    }
+    return this.#stream(options, scan, (wake) => {
+      wakeUp = wake
+      const stop = this.#index.listeners.add(to, wake)
+      return () => {
+        cancelPoll()
+        stop()
+      }
+    })
+  }
+
+  /**
+   * Marks a message as delivered, and deletes its payload. Resolves when `replicas` nodes hold the acknowledgment. It can be
+   * repeated, and works on any node. A node that does not know the id first waits for the message, so that a wrong id cannot
+   * cancel a later message.
+   *
+   * @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED`, `ERR_FILE` or `ERR_CLOSED`: it may or may not take effect. Also
+   *   `ERR_CORRUPT`; `ERR_BAD_OPTION`.
+   */
+  async ack(to: string, id: string, options: MailboxWriteOptions = {}): Promise<void> {
+    validateAckOptions(options)
+    const key = keyOf(to, id)
+    const known = this.#read(key)
+    if (known !== undefined)
+      return await this.#write(key, { state: 'acknowledged', expiresAt: known.expiresAt }, options)
+    const { host } = this.#context
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options
+    const deadline = host.now() + timeoutMs
+    const changes = this.#store.watch(key, signal && { signal })
+    const cancel = host.schedule(timeoutMs, () => void changes.return?.())
+    for await (const change of changes) if (change.key === key && change.entry !== undefined) break
+    cancel()
+    assertNotAborted(signal)
+    if (this.#read(key) === undefined) {
+      const message = `this node has no message ${JSON.stringify(id)} for ${JSON.stringify(to)} after ${timeoutMs} ms`
+      throw new HearsayError(
+        'ERR_TIMEOUT',
+        `${message}, so nothing was acknowledged: check the id, or use another node`,
+      )
+    }
+    await this.ack(to, id, { ...options, timeoutMs: Math.max(1, Math.ceil(deadline - host.now())) })
+  }
+
+  /**
+   * Iterates over the messages of all recipients that expired without an acknowledgment, within a second of their expiry.
+   * Each is kept, and is yielded by every such iterator on every node, until you {@link discard} it. Otherwise like
+   * {@link receive}.
+   *
+   * @example
+   * const mail = await node.mailbox('chat')
+   * for await (const { to, id } of mail.expired()) {
+   *   console.warn(`message ${id} did not reach ${to}`)
+   *   await mail.discard(to, id)
+   * }
+   */
+  expired(options: Abortable = {}): AsyncIterableIterator<ExpiredMessage> {
+    const [yielded, quarantined] = [new WeakSet<PendingEntry>(), new Set<string>()]
+    const poll = (wake: () => void): (() => void) => {
+      const schedule = (): (() => void) =>
+        this.#context.host.schedule(EXPIRY_POLL_MS, () => {
+          cancel = schedule()
+          wake()
+        })
+      let cancel = schedule()
+      return () => cancel()
+    }
+    return this.#stream(options, () => this.#scanExpired(yielded, quarantined), poll)
+  }
+
+  /**
+   * Deletes a message that {@link expired} has yielded on this node. Its status stays `expired`. It does nothing if
+   * the id is unknown or acknowledged. Resolves and throws like {@link ack}.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the message has not expired by this node's clock.
+   */
+  async discard(to: string, id: string, options: MailboxWriteOptions = {}): Promise<void> {
+    validateAckOptions(options)
+    const key = keyOf(to, id)
+    const { quarantine } = this.#store
+    if (quarantine.size > 0 && (await quarantine.discard(key)) > 0) return
+    const known = this.#read(key)
+    if (known?.state === 'pending' && known.expiresAt > this.#now())
+      throw badOption(`message ${JSON.stringify(id)} has not expired: discard only messages that expired() has yielded`)
+    if (known !== undefined && known.state !== 'acknowledged')
+      await this.#write(key, { state: 'expired', expiresAt: known.expiresAt }, options)
+  }
+
+  /**
+   * Returns the state of a message on this node, or `undefined` if its id is unknown or no longer remembered.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_CORRUPT` while a corrupt record is being fetched again; `ERR_CLOSED`.
+   */
+  status(to: string, id: string): MailboxStatus | undefined {
+    const known = this.#read(keyOf(to, id))
+    return known?.state === 'pending' && known.expiresAt <= this.#now() ? 'expired' : known?.state
+  }
+
+  /**
+   * Resolves when this node has joined the cluster and synced with a complete replica, or has heard from every member
+   * that may have one.
+   *
+   * @throws {HearsayError} As `ReplicatedStore.ready()`.
+   */
+  ready(options: Abortable & { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+    return this.#store.ready(options as { signal?: AbortSignal; timeoutMs?: number })
+  }
+
+  /**
+   * Closes the mailbox on this node, and waits until a peer confirms that it has all messages, for 10 seconds by default.
+   *
+   * @returns The mailbox's store in `unconfirmed` if no peer confirmed.
+   * @throws {HearsayError} `ERR_BAD_OPTION`
+   */
+  close(options?: LeaveOptions): Promise<LeaveResult> {
+    return this.#store.close(options)
+  }
+
+  /** Calls {@link close} at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  #now(): number {
+    return Math.floor(this.#context.host.wallClock())
+  }
+
+  #read(key: string): MailboxRecord | undefined {
+    const entry = this.#store.get(key)
+    return entry && prevailing(entry.values, this.#settings.dedupeMs)
+  }
+
+  /** Replaces all of the key's records that this node has. */
+  #write(key: string, record: MailboxRecord, options: MailboxWriteOptions): Promise<void> {
+    const { replicas = this.#settings.replicas } = options
+    const ttlMs =
+      record.state === 'pending' ? undefined : Math.max(0, record.expiresAt - this.#now()) + this.#settings.dedupeMs
+    const seen = this.#store.get(key)?.seen ?? []
+    const written = this.#store.set(key, record, { ...options, replicas, ttlMs, seen })
+    this.#update(key, this.#store.get(key)) // at once, so that concurrent calls see the count and the order
+    return written
+  }
+
+  *#load(): Steps {
+    for (const [key, entry] of this.#store.entries()) {
+      this.#update(key, entry)
+      yield
+    }
+  }
+
+  async #follow(): Promise<void> {
+    // The entry is read again, because a local write may have overtaken the change.
+    for await (const { key } of this.#store.watch()) this.#update(key, this.#tryGet(key))
+    for (const end of this.#streams) end()
+  }
+
+  /** Returns `undefined` for an unreadable record. The store warns of it, and reports a change once it is repaired. */
+  #tryGet(key: string): StoredEntry<MailboxRecord> | undefined {
+    try {
+      return this.#store.get(key)
+    } catch (error) {
+      if (error instanceof HearsayError) return undefined
+      throw error
+    }
+  }
+
+  #update(key: string, entry: StoredEntry<MailboxRecord> | undefined): void {
+    const record = entry && prevailing(entry.values, this.#settings.dedupeMs)
+    if (record?.state === 'pending') return this.#index.set(key, record)
+    this.#index.delete(key)
+    if (hasStaleCopy(entry)) this.#context.host.defer(() => this.#repair(key))
+  }
+
+  /** Removes a stale copy, which would reappear when the receipt ends. If this node cannot write, its peers do the same. */
+  #repair(key: string): void {
+    const entry = this.#tryGet(key)
+    if (entry && hasStaleCopy(entry))
+      this.#write(key, prevailing(entry.values, this.#settings.dedupeMs), { replicas: 1 }).catch(() => {})
+  }
+
+  #stream<T>(options: Abortable, scan: () => Iterator<T>, listen: (wake: () => void) => () => void): MessageStream<T> {
+    const { signal } = checkSignalOption(options)
+    const subscribe: MessageSource<T>['subscribe'] = (wake, end) => {
+      const stop = listen(wake)
+      this.#streams.add(end)
+      return () => {
+        stop()
+        this.#streams.delete(end)
+      }
+    }
+    const ready = (ended: AbortSignal): Promise<void> =>
+      this.ready({ signal: ended }).catch((error: unknown) => {
+        if (!this.isClosed) throw error
+      })
+    return new MessageStream({ ready, scan, subscribe }, this.isClosed ? AbortSignal.abort() : signal)
+  }
+
+  /** Reads each message only when its turn comes, so that one that was acknowledged meanwhile is skipped. */
+  *#scan(
+    entries: Iterable<PendingEntry>,
+    yielded: WeakSet<PendingEntry>,
+    isExpired: boolean,
+  ): Generator<MailboxMessage> {
+    const now = this.#now()
+    const due: PendingEntry[] = []
+    for (const entry of entries) if (entry.expiresAt <= now === isExpired && !yielded.has(entry)) due.push(entry)
+    for (const entry of due.sort((a, b) => a.position - b.position || (a.key < b.key ? -1 : 1))) {
+      const values = this.#tryGet(entry.key)?.values
+      const record = values && prevailing(values, this.#settings.dedupeMs)
+      if (record?.state !== 'pending' || record.expiresAt <= this.#now() !== isExpired) continue
+      yielded.add(entry)
+      yield messageOf(record)
+    }
+  }
+
+  *#scanExpired(yielded: WeakSet<PendingEntry>, quarantined: Set<string>): Generator<ExpiredMessage> {
+    for (const message of this.#scan(this.#index.all(), yielded, true)) yield { ...message, reason: 'ttl' }
+    if (this.isClosed || this.#store.quarantine.size === 0) return
+    for (const [key, { values }] of [...this.#store.quarantine.entries()]) {
+      const record = prevailing(values, this.#settings.dedupeMs)
+      if (record.state !== 'pending' || quarantined.has(key)) continue
+      quarantined.add(key)
+      yield { ...messageOf(record), reason: 'quarantine' }
+    }
+  }
+}
+
+function messageOf({ to, id, payload, sentAt, expiresAt }: MessageRecord): MailboxMessage {
+  return { to, id, payload, text: decodeText(payload), sentAt, expiresAt }
+}
+
+/** Returns whether a key has both a receipt and a copy of the message, which a retry wrote concurrently. */
+function hasStaleCopy(entry: StoredEntry<MailboxRecord> | undefined): boolean {
+  const copies = entry?.values.filter(({ state }) => state === 'pending').length ?? 0
+  return copies > 0 && copies !== entry?.values.length
+}

@@ -1,0 +1,15 @@
+import { sha256 } from 'hearsay/core'
+import type { ItemSet } from '../items/item-set.ts'
+import { wordsToBytes } from '../words.ts'
+import { bigEndianVarint } from './varint.ts'
+
+/** The length of a fingerprint in bytes. */
+export const FINGERPRINT_BYTES = 16
+
+/**
+ * Returns Negentropy's fingerprint of the items [from, to): the first half of the SHA-256 of their id sum and count.
+ */
+export function fingerprint(set: ItemSet, from: number, to: number): Uint8Array {
+  const input = Uint8Array.of(...wordsToBytes(set.sum(from, to)), ...bigEndianVarint(to - from))
+  return sha256(input).subarray(0, FINGERPRINT_BYTES)
+}

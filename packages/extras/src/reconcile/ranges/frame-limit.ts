@@ -1,0 +1,26 @@
+import { OptionError } from 'hearsay-common'
+
+/** Bytes reserved for the end of a message, as in the reference implementation. */
+const RESERVE = 200
+const MIN_FRAME_BYTES = 4096
+
+/** The size limit of a Negentropy message, or 0 for none. Ranges that do not fit are deferred to the next message. */
+export class FrameLimit {
+  readonly #limit: number
+
+  /** @throws {OptionError} If the limit is below 4096, the reference implementation's minimum. */
+  constructor(bytes: number) {
+    if (bytes !== 0 && !(bytes >= MIN_FRAME_BYTES))
+      throw new OptionError('ranges', 'frameBytes', bytes, `0, or at least ${MIN_FRAME_BYTES}`)
+    this.#limit = bytes === 0 ? Number.POSITIVE_INFINITY : bytes - RESERVE
+  }
+
+  isExceededBy(length: number): boolean {
+    return length > this.#limit
+  }
+
+  /** Returns how many ids may follow `length` bytes. An id is added as long as the limit is not yet exceeded. */
+  idsAfter(length: number): number {
+    return Math.max(0, Math.floor((this.#limit - length) / 32) + 1)
+  }
+}

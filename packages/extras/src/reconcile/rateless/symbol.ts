@@ -1,0 +1,41 @@
+import { SipHash } from 'hearsay-common'
+import { bytesToWords, wordsToBytes } from '../words.ts'
+
+/** A source symbol: an id with its hash. */
+export interface HashedSymbol {
+  /** The id as little-endian words. */
+  readonly words: Int32Array
+  /** The low and high 32 bits of the hash. */
+  readonly low: number
+  readonly high: number
+}
+
+/**
+ * Hashes source symbols with SipHash-2-4. The hash determines a symbol's indexes and detects coded symbols with a
+ * single source. It is keyed because an attacker could otherwise craft ids that never decode (section 4.3 of the
+ * paper).
+ */
+export class SymbolHasher {
+  /** Words per symbol. */
+  readonly width: number
+  readonly #hash: SipHash
+
+  /**
+   * @param key - A 16-byte secret shared by both sides.
+   * @param symbolBytes - A multiple of 4.
+   */
+  constructor(key: Uint8Array, symbolBytes: number) {
+    this.width = symbolBytes / 4
+    this.#hash = new SipHash(key)
+  }
+
+  ofBytes(id: Uint8Array): HashedSymbol {
+    const [low, high] = this.#hash.hash64(id)
+    return { words: bytesToWords(id), low, high }
+  }
+
+  /** Hashes an id given as words, which are copied. */
+  ofWords(words: Int32Array): HashedSymbol {
+    return this.ofBytes(wordsToBytes(words))
+  }
+}

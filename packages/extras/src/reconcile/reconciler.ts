@@ -1,0 +1,89 @@
+import { resolveNumericOptions } from 'hearsay-common'
+import type { Initiator, Difference } from './protocol.ts'
+import { ReconcileError } from './reconcile-error.ts'
+
+/** Limits on the cost of one reconciliation. */
+export interface ReconcilerLimits {
+  /** Maximum number of round trips. Default: 1000, far more than an honest responder needs. */
+  readonly maxRoundTrips: number
+  /** Maximum total size of all messages, in bytes. Default: 1 GiB. */
+  readonly maxBytes: number
+}
+
+const DEFAULTS: ReconcilerLimits = { maxRoundTrips: 1000, maxBytes: 0x40000000 }
+const LIMITS = {
+  maxRoundTrips: { min: 1, max: 0x7fffffff, integer: true },
+  maxBytes: { min: 1, max: Number.MAX_SAFE_INTEGER, integer: true },
+}
+
+/**
+ * Drives one reconciliation as a transport-independent state machine. It counts round trips and bytes and enforces
+ * limits on both. Only the initiator learns the difference.
+ *
+ * @example
+ * const reconciler = new Reconciler(new AutoInitiator(new CodedSet(items, key)))
+ * let request: Uint8Array | undefined = reconciler.begin()
+ * while (request !== undefined) request = reconciler.receive(await send(request))
+ * const { have, need } = reconciler.difference
+ */
+export class Reconciler {
+  readonly #initiator: Initiator
+  readonly #limits: ReconcilerLimits
+  #roundTrips = 0
+  #bytes = 0
+  #isDone = false
+
+  /** @throws {OptionError} If a limit is invalid. */
+  constructor(initiator: Initiator, limits: Partial<ReconcilerLimits> = {}) {
+    this.#initiator = initiator
+    this.#limits = resolveNumericOptions('Reconciler', DEFAULTS, LIMITS, limits)
+  }
+
+  get isDone(): boolean {
+    return this.#isDone
+  }
+
+  /** The number of round trips so far. */
+  get roundTrips(): number {
+    return this.#roundTrips
+  }
+
+  /** The total size of all requests and replies so far, in bytes. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** The difference found so far. It is complete once `isDone` is true. */
+  get difference(): Difference {
+    return this.#initiator.difference
+  }
+
+  /** Returns the first request. */
+  begin(): Uint8Array {
+    return this.#count(this.#initiator.first())
+  }
+
+  /**
+   * Processes a reply.
+   * @returns The next request, or undefined when the difference is complete.
+   * @throws {DecodeError} If the reply is malformed.
+   * @throws {ReconcileError} If the replies are inconsistent or a limit is exceeded.
+   */
+  receive(reply: Uint8Array): Uint8Array | undefined {
+    this.#roundTrips++
+    this.#count(reply)
+    const message = this.#initiator.next(reply)
+    this.#isDone = message === undefined
+    if (message === undefined) return undefined
+    if (this.#roundTrips >= this.#limits.maxRoundTrips)
+      throw new ReconcileError('ERR_TOO_LARGE', `reconciliation did not finish within ${this.#roundTrips} round trips`)
+    return this.#count(message)
+  }
+
+  #count(message: Uint8Array): Uint8Array {
+    this.#bytes += message.length
+    if (this.#bytes > this.#limits.maxBytes)
+      throw new ReconcileError('ERR_TOO_LARGE', `reconciliation needs more than ${this.#limits.maxBytes} bytes`)
+    return message
+  }
+}

@@ -1,0 +1,69 @@
+import { checkAtMost, checkNames, checkTypes, OptionError } from 'hearsay-common'
+import { ANNOUNCE_DEFAULTS, type AnnounceOptions, announceOptions } from './protocol/announce/options.ts'
+import { type BatchOptions, batchOptions } from './protocol/batch/options.ts'
+import { SALT_BYTES } from './protocol/content-id.ts'
+import { MAX_BATCH_BYTES, MAX_ITEM_BYTES } from './protocol/protocol.ts'
+import { type StemOptions, stemOptions } from './protocol/stem/options.ts'
+
+/**
+ * Options for `relay()`. Unlike in Bitcoin, `trickleMs` defaults to 100. Set `reconcileMs` to replace most
+ * announcements with set reconciliation. `maxPayloadBytes` can be at most 1 MiB, and should be the same on all members.
+ */
+export interface RelayPluginOptions extends Partial<AnnounceOptions> {
+  /**
+   * Checks each item from another member. An item is delivered and relayed only if this returns `true`. An exception
+   * emits an `ERR_CALLBACK` warning. It may be called more than once for an item. Default: accept all.
+   */
+  readonly validate?: (payload: Uint8Array, via: string) => boolean
+  /** Like `validate`, for the header of a batch, before any of its items is fetched. */
+  readonly validateBatch?: (header: Uint8Array) => boolean
+  /** Like `validate`, for a complete batch, for example to compare its items with a Merkle root in its header. */
+  readonly validateBatchItems?: (header: Uint8Array, items: readonly Uint8Array[]) => boolean
+  /**
+   * Whether this node's items first travel along a random path, which hides their origin (Dandelion++), and optionally
+   * the parameters of that path. Every member forwards the stems of others, whatever its own setting. Default: `false`.
+   */
+  readonly stem?: boolean | Partial<Omit<StemOptions, 'maxPayloadBytes'>>
+  /** The limits and timing of batches. `maxBatchBytes` can be at most 4 MiB. */
+  readonly batch?: Partial<BatchOptions>
+  /**
+   * How batches are pushed: as short ids (`'compact'`, BIP152), or in full to the square root of the number of
+   * neighbors (`'root'`, as in Ethereum). All members must use the same value. Default: `'compact'`.
+   */
+  readonly batchPush?: 'compact' | 'root'
+}
+
+/** The validated options. */
+export interface RelaySettings {
+  readonly announce: AnnounceOptions
+  readonly stem: StemOptions
+  readonly hasStem: boolean
+  readonly batch: BatchOptions
+  readonly batchPush: 'compact' | 'root'
+}
+
+/** @throws {OptionError} If an option is invalid. */
+export function relaySettings(options: RelayPluginOptions): RelaySettings {
+  const names = ['validate', 'validateBatch', 'validateBatchItems', 'stem', 'batch', 'batchPush']
+  checkNames('relay', options, [...Object.keys(ANNOUNCE_DEFAULTS), ...names])
+  const { validate, validateBatch, validateBatchItems, ...settings } = options
+  const { stem = false, batch, batchPush = 'compact', trickleMs = 100, ...overrides } = settings
+  checkTypes('relay', 'function', { validate, validateBatch, validateBatchItems })
+  checkTypes('relay', 'object', typeof stem === 'boolean' ? { batch } : { batch, stem })
+  if (!['compact', 'root'].includes(batchPush))
+    throw new OptionError('relay', 'batchPush', batchPush, '"compact" or "root"')
+  const announce = announceOptions({ ...overrides, trickleMs })
+  const { maxPayloadBytes, maxRetainedBytes } = announce
+  checkAtMost('relay', announce, { maxPayloadBytes: MAX_ITEM_BYTES })
+  if (maxRetainedBytes < 2 * (maxPayloadBytes + 2 * SALT_BYTES))
+    throw new OptionError('relay', 'maxRetainedBytes', maxRetainedBytes, 'more than twice maxPayloadBytes')
+  const checkedBatch = batchOptions(batch)
+  checkAtMost('relay.batch', checkedBatch, { maxBatchBytes: MAX_BATCH_BYTES })
+  return {
+    announce: { ...announce, maxPayloadBytes: maxPayloadBytes + SALT_BYTES }, // it carries the stem relay's salt too
+    stem: stemOptions({ ...(typeof stem === 'object' && stem), maxPayloadBytes }),
+    hasStem: stem !== false,
+    batch: checkedBatch,
+    batchPush,
+  }
+}

@@ -1,0 +1,84 @@
+import { BoundedMap } from 'hearsay-common'
+
+/** The announcement state for one neighbor. */
+export class AnnounceLink {
+  readonly #limit: number
+  /** By id: `KNOWN` (the neighbor has it), `QUEUED`, or, once announced, the number of times it was served. */
+  readonly #states: BoundedMap<number, number>
+  #queue: number[] = []
+  /** Ids that the neighbor may lack, held for the next reconciliation round. */
+  readonly #toReconcile = new Set<number>()
+  /** Whether a timer is running to flush the queue. */
+  isFlushScheduled = false
+
+  /** @param limit - Maximum number of tracked ids and of queued announcements. */
+  constructor(limit: number) {
+    this.#limit = limit
+    this.#states = new BoundedMap(limit)
+  }
+
+  /** The number of queued announcements. */
+  get queued(): number {
+    return this.#queue.length
+  }
+
+  /** Records that the neighbor has a message. Returns whether that was already known. */
+  markKnown(id: number): boolean {
+    const wasKnown = this.#states.get(id) === KNOWN
+    this.#states.set(id, KNOWN)
+    this.#toReconcile.delete(id)
+    return wasKnown
+  }
+
+  /** Adds an id to the next reconciliation round, unless the neighbor has it or its announcement is queued. */
+  addToReconcile(id: number): void {
+    const state = this.#states.get(id)
+    if (state !== KNOWN && state !== QUEUED && this.#toReconcile.size < this.#limit) this.#toReconcile.add(id)
+  }
+
+  /** Adds an id to the next round unconditionally, when the neighbor seems unaware that this node has it. */
+  forceReconcile(id: number): void {
+    if (this.#toReconcile.size < this.#limit) this.#toReconcile.add(id)
+  }
+
+  /** Removes and returns the ids to reconcile. */
+  takeToReconcile(): number[] {
+    const ids = [...this.#toReconcile]
+    this.#toReconcile.clear()
+    return ids
+  }
+
+  /** Queues an announcement unless the neighbor has the message. If the queue is full, the id is left to catch-up. */
+  queue(id: number): void {
+    const state = this.#states.get(id)
+    if (state === KNOWN || state === QUEUED || this.#queue.length >= this.#limit) return
+    this.#states.set(id, QUEUED)
+    this.#queue.push(id)
+  }
+
+  /** Removes and returns the queued ids, which the neighbor may now request. */
+  takeQueue(): number[] {
+    const ids = this.#queue.filter((id) => this.#states.get(id) === QUEUED)
+    for (const id of ids) this.markAnnounced(id)
+    this.#queue = []
+    return ids
+  }
+
+  /** Records that an id was announced, so that the neighbor may request it. */
+  markAnnounced(id: number): void {
+    if (this.#states.get(id) !== KNOWN) this.#states.set(id, 0)
+  }
+
+  /** Counts a request. Returns whether the id was announced to the neighbor and is within the retry limit. */
+  serve(id: number): boolean {
+    const served = this.#states.get(id)
+    if (served === undefined || served < 0 || served >= MAX_SERVED) return false
+    this.#states.set(id, served + 1)
+    return true
+  }
+}
+
+const KNOWN = -1
+const QUEUED = -2
+/** How many times a message is served per announcement. More than once, because datagrams get lost. */
+const MAX_SERVED = 3

@@ -1,0 +1,86 @@
+import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
+
+/**
+ * Options for the announce-request relay. Defaults marked "Bitcoin" are from Bitcoin Core 0.21 and later
+ * (net_processing.cpp, txrequest.h); the others are hearsay's own.
+ */
+export interface AnnounceOptions {
+  /**
+   * Mean time for which announcements to a neighbor are batched, in milliseconds. Default: 2000 (Bitcoin, outbound
+   * peers).
+   */
+  readonly trickleMs: number
+  /** Request timeout, in milliseconds. Default: 2000, because neighbors are monitored. Bitcoin uses 60000. */
+  readonly requestTimeoutMs: number
+  /** Maximum missing messages tracked at once. Default: 20000. */
+  readonly maxMissing: number
+  /** Maximum unrequested announcements tracked per neighbor. Default: 5000 (Bitcoin). */
+  readonly maxAnnounced: number
+  /** Maximum outstanding requests per neighbor. Default: 100 (Bitcoin). */
+  readonly maxInFlight: number
+  /** Maximum queued announcements, and maximum tracked ids, per neighbor. Default: 20000. */
+  readonly maxQueued: number
+  /** Interval at which retained messages are re-announced to one neighbor in turn, in milliseconds. Default: 30000. */
+  readonly catchUpMs: number
+  /**
+   * Interval between set reconciliations (Erlay) with one neighbor in turn, in milliseconds. 500 suits 16 neighbors.
+   * Default: 0, which disables reconciliation and announces every message to all neighbors.
+   */
+  readonly reconcileMs: number
+  /** With reconciliation, the number of neighbors that still get an announcement directly. Default: 1 (Bitcoin). */
+  readonly floodFanout: number
+  /**
+   * How long message ids are kept for deduplication, in milliseconds. A later copy is delivered again. Default: 600000.
+   */
+  readonly seenTtlMs: number
+  /** Maximum number of message ids kept for deduplication. Default: 100000. */
+  readonly maxSeenIds: number
+  /** Maximum total size of retained payloads, in bytes. Default: 16 MiB. */
+  readonly maxRetainedBytes: number
+  /** Maximum payload size, in bytes. Default: 1 MiB. */
+  readonly maxPayloadBytes: number
+}
+
+/** The default {@link AnnounceOptions}. */
+export const ANNOUNCE_DEFAULTS: AnnounceOptions = {
+  trickleMs: 2000,
+  requestTimeoutMs: 2000,
+  maxMissing: 20_000,
+  maxAnnounced: 5000,
+  maxInFlight: 100,
+  maxQueued: 20_000,
+  catchUpMs: 30_000,
+  reconcileMs: 0,
+  floodFanout: 1,
+  seenTtlMs: 600_000,
+  maxSeenIds: 100_000,
+  maxRetainedBytes: 16 * 1024 * 1024,
+  maxPayloadBytes: 1024 * 1024,
+}
+
+const MS: NumberRange = { min: 1, max: 2_147_483_647 }
+const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
+const LIMITS = {
+  trickleMs: { ...MS, min: 0 },
+  requestTimeoutMs: MS,
+  maxMissing: COUNT,
+  maxAnnounced: COUNT,
+  maxInFlight: COUNT,
+  maxQueued: COUNT,
+  catchUpMs: MS,
+  reconcileMs: { ...MS, min: 0 },
+  floodFanout: { ...COUNT, min: 0 },
+  seenTtlMs: MS,
+  maxSeenIds: COUNT,
+  maxRetainedBytes: { ...COUNT, min: 0 },
+  maxPayloadBytes: COUNT,
+}
+
+/**
+ * Merges overrides with the defaults and validates the result.
+ *
+ * @throws {OptionError} For the first invalid or unknown option.
+ */
+export function announceOptions(overrides: Partial<AnnounceOptions> = {}): AnnounceOptions {
+  return resolveNumericOptions('announce', ANNOUNCE_DEFAULTS, LIMITS, overrides)
+}

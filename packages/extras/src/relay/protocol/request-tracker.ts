@@ -1,0 +1,241 @@
+import type { Env, PeerId, TimerId } from 'hearsay/core'
+
+/** The limits of a {@link RequestTracker}. */
+export interface RequestLimits {
+  /** Request timeout, in milliseconds. */
+  readonly requestTimeoutMs: number
+  /** Maximum missing messages tracked at once. */
+  readonly maxMissing: number
+  /** Maximum unrequested announcements tracked per peer. */
+  readonly maxAnnounced: number
+  /** Maximum outstanding requests per peer. */
+  readonly maxInFlight: number
+}
+
+/** A message that was announced but has not arrived. */
+interface MissingMessage {
+  /** Peers that announced the message and have not been asked for it yet. */
+  readonly announcers: PeerId[]
+  /** The peer that was asked, or `undefined` while all announcers are at their in-flight limit. */
+  asked: PeerId | undefined
+  timer: TimerId
+}
+
+/** The request state of one peer. */
+interface PeerState {
+  /** The number of outstanding requests. */
+  inFlight: number
+  /** The number of its announcements that have not been requested. */
+  announced: number
+  /** Ids waiting for this peer, or another announcer, to drop below its in-flight limit. */
+  readonly stalled: Set<number>
+}
+
+/**
+ * Schedules requests for announced messages. Each message is requested from one announcer at a time, and from the next
+ * after a timeout or failure. Modeled on Bitcoin Core's TxRequestTracker, including its limits.
+ */
+export class RequestTracker {
+  readonly #env: Env
+  readonly #timerKind: number
+  readonly #limits: RequestLimits
+  readonly #sendRequest: (peer: PeerId, id: number) => void
+  readonly #missing = new Map<number, MissingMessage>()
+  readonly #peers = new Map<PeerId, PeerState>()
+  #timeouts = 0
+
+  /**
+   * @param timerKind - The timer kind for timeouts, keyed by message id. The owner must pass these to `onTimer`.
+   * @param sendRequest - Sends a request to a peer.
+   */
+  constructor(env: Env, timerKind: number, limits: RequestLimits, sendRequest: (peer: PeerId, id: number) => void) {
+    this.#env = env
+    this.#timerKind = timerKind
+    this.#limits = limits
+    this.#sendRequest = sendRequest
+  }
+
+  /** The number of missing messages. */
+  get size(): number {
+    return this.#missing.size
+  }
+
+  /** The number of requests that timed out. */
+  get timeouts(): number {
+    return this.#timeouts
+  }
+
+  has(id: number): boolean {
+    return this.#missing.has(id)
+  }
+
+  /** Returns the peer from which a message is currently requested. */
+  requestedFrom(id: number): PeerId | undefined {
+    return this.#missing.get(id)?.asked
+  }
+
+  /** Returns the number of outstanding requests to a peer. */
+  inFlight(peer: PeerId): number {
+    return this.#peers.get(peer)?.inFlight ?? 0
+  }
+
+  /** Returns whether a peer has announced a message and has not been asked for it yet. */
+  hasAnnounced(peer: PeerId, id: number): boolean {
+    return this.#missing.get(id)?.announcers.includes(peer) === true
+  }
+
+  /** Records an announcement of a missing message. Returns `false` if a limit prevents tracking it. */
+  addAnnouncement(peer: PeerId, id: number): boolean {
+    if (!this.#track(peer, id)) return false
+    if (this.#missing.get(id)?.asked === undefined) this.#requestNext(id)
+    return true
+  }
+
+  /**
+   * Treats an unsolicited message as requested from its sender. Returns `false` if another peer was asked or a limit is
+   * hit.
+   */
+  claim(peer: PeerId, id: number): boolean {
+    const asked = this.#missing.get(id)?.asked
+    if (asked !== undefined) return asked === peer
+    if (!this.#track(peer, id)) return false
+    this.#markRequested(peer, id, this.#missing.get(id) as MissingMessage)
+    return true
+  }
+
+  /** Restarts a request's timeout after a partial response. */
+  extendTimeout(id: number): void {
+    const missing = this.#missing.get(id)
+    if (missing?.asked === undefined) return
+    this.#env.clearTimer(missing.timer)
+    missing.timer = this.#env.setTimer(this.#limits.requestTimeoutMs, this.#timerKind, id)
+  }
+
+  onTimer(id: number): void {
+    this.#timeouts++
+    this.#retry(id)
+  }
+
+  /** Fails the request to a peer and moves on to the next announcer. */
+  fail(peer: PeerId, id: number): void {
+    const missing = this.#missing.get(id)
+    if (missing?.asked !== peer) return
+    this.#env.clearTimer(missing.timer)
+    this.#retry(id)
+  }
+
+  /** Stops tracking a message that has arrived or is no longer wanted. */
+  done(id: number): void {
+    const missing = this.#missing.get(id)
+    if (missing === undefined) return
+    this.#missing.delete(id)
+    for (const peer of missing.announcers) this.#untrack(peer, id)
+    if (missing.asked === undefined) return
+    this.#env.clearTimer(missing.timer)
+    this.#release(missing.asked)
+  }
+
+  /** Removes a peer and reassigns its requests. */
+  forget(peer: PeerId): void {
+    const state = this.#peers.get(peer)
+    if (state === undefined) return
+    state.inFlight = Number.POSITIVE_INFINITY // prevents further requests to this peer
+    for (const [id, missing] of this.#missing) {
+      const at = missing.announcers.indexOf(peer)
+      if (at !== -1) missing.announcers.splice(at, 1)
+      if (missing.asked === peer) this.fail(peer, id)
+      else if (missing.asked === undefined) this.#requestNext(id)
+    }
+    this.#peers.delete(peer)
+  }
+
+  #track(peer: PeerId, id: number): boolean {
+    const missing = this.#missing.get(id)
+    if (missing?.asked === peer || missing?.announcers.includes(peer) === true) return true
+    const state = this.#peerState(peer)
+    if (state.announced >= this.#limits.maxAnnounced) return false
+    if (missing === undefined) {
+      if (this.#missing.size >= this.#limits.maxMissing) return false
+      this.#missing.set(id, { announcers: [peer], asked: undefined, timer: 0 })
+    } else {
+      if (missing.announcers.length >= MAX_ANNOUNCERS) return false
+      missing.announcers.push(peer)
+    }
+    state.announced++
+    return true
+  }
+
+  #untrack(peer: PeerId, id: number): void {
+    const state = this.#peerState(peer)
+    state.announced--
+    state.stalled.delete(id)
+    this.#removeIfIdle(peer, state)
+  }
+
+  /** Moves a failed request to the next announcer. */
+  #retry(id: number): void {
+    const missing = this.#missing.get(id)
+    if (missing?.asked === undefined) return
+    const { asked } = missing
+    missing.asked = undefined
+    this.#requestNext(id)
+    this.#release(asked)
+  }
+
+  /** Asks the first announcer that is below its in-flight limit. */
+  #requestNext(id: number): void {
+    const missing = this.#missing.get(id)
+    if (missing === undefined) return
+    if (missing.announcers.length === 0) {
+      this.#missing.delete(id) // a later announcement starts over
+      return
+    }
+    const peer = missing.announcers.find((announcer) => this.inFlight(announcer) < this.#limits.maxInFlight)
+    if (peer === undefined) {
+      for (const announcer of missing.announcers) this.#peerState(announcer).stalled.add(id)
+      return
+    }
+    this.#markRequested(peer, id, missing)
+    this.#sendRequest(peer, id)
+  }
+
+  #markRequested(peer: PeerId, id: number, missing: MissingMessage): void {
+    for (const announcer of missing.announcers) this.#peerState(announcer).stalled.delete(id)
+    missing.announcers.splice(missing.announcers.indexOf(peer), 1)
+    missing.asked = peer
+    missing.timer = this.#env.setTimer(this.#limits.requestTimeoutMs, this.#timerKind, id)
+    const state = this.#peerState(peer)
+    state.announced--
+    state.inFlight++
+  }
+
+  /** Frees one of a peer's in-flight slots and resumes a waiting request. */
+  #release(peer: PeerId): void {
+    const state = this.#peers.get(peer)
+    if (state === undefined) return
+    state.inFlight--
+    const [stalled] = state.stalled
+    if (stalled !== undefined) {
+      state.stalled.delete(stalled)
+      this.#requestNext(stalled)
+    }
+    this.#removeIfIdle(peer, state)
+  }
+
+  #peerState(peer: PeerId): PeerState {
+    let state = this.#peers.get(peer)
+    if (state === undefined) {
+      state = { inFlight: 0, announced: 0, stalled: new Set() }
+      this.#peers.set(peer, state)
+    }
+    return state
+  }
+
+  /** Removes a peer that has no requests or announcements. */
+  #removeIfIdle(peer: PeerId, { inFlight, announced }: PeerState): void {
+    if (inFlight === 0 && announced === 0) this.#peers.delete(peer)
+  }
+}
+
+/** Maximum announcers tracked per message. */
+const MAX_ANNOUNCERS = 16

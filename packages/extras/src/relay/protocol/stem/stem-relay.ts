@@ -1,0 +1,241 @@
+import { BoundedMap, ln, randomFloat } from 'hearsay-common'
+import {
+  type DeliveredEvent,
+  type Dissemination,
+  type Env,
+  type Layer,
+  type LayerEvent,
+  type Message,
+  type NeighborEvent,
+  type PeerId,
+  type PeerSampler,
+  type TimerId,
+  WrappedEnv,
+} from 'hearsay/core'
+import { contentId, type Hash, stripSalt, SALT_BYTES, salted } from '../content-id.ts'
+import { RELAY_TAGS } from '../messages.ts'
+import type { Stem } from './messages.ts'
+import { type StemOptions, stemOptions } from './options.ts'
+import { StemRoutes } from './stem-routes.ts'
+
+/** Higher than the inner layer's timer kinds, which start at 0. */
+const TIMER = { embargo: 254, epoch: 255 } as const
+/** Beyond this total size, messages from peers skip the rest of their stem. */
+const MAX_EMBARGOED_BYTES = 64 * 1024 * 1024
+
+/** A forwarded stem message that has not been seen fluffed yet. */
+interface EmbargoedMessage {
+  readonly body: Uint8Array
+  readonly from: PeerId
+  readonly timer: TimerId
+}
+
+/** Counters of the stem relay, for metrics. */
+export interface StemCounters {
+  /** Messages forwarded along a stem, including local ones. */
+  forwarded: number
+  /** Messages that this node fluffed, for any reason. */
+  fluffed: number
+  /** Messages fluffed because their embargo expired. */
+  embargoes: number
+  /** Messages fluffed because their stem looped. */
+  loops: number
+  /** Messages that were malformed, too large, not accepted or already delivered. */
+  rejected: number
+}
+
+/**
+ * Hides the origin of messages (Dandelion++; BIP156). A message first takes a random single path, the stem, and is then
+ * broadcast normally, the fluff. Every node on the stem fluffs the message itself if it does not see it broadcast in
+ * time, so a node that drops messages only delays them. Wraps the broadcast layer and delivers each message once,
+ * however often it is fluffed. See `../README.md` for deviations.
+ *
+ * @example
+ * const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
+ * const relay = new StemRelay(env, sampler, hash, (inner) => new AnnounceRelay(inner, sampler, { hash }))
+ */
+export class StemRelay implements Layer, Dissemination {
+  readonly #env: Env
+  readonly #hash: Hash
+  readonly #options: StemOptions
+  readonly #accepts: (payload: Uint8Array, from: PeerId) => boolean
+  readonly #routes: StemRoutes
+  readonly #inner: Layer & Dissemination
+  readonly #embargoed = new Map<number, EmbargoedMessage>()
+  #embargoedBytes = 0
+  readonly #countByPeer = new Map<PeerId, number>()
+  readonly #delivered: BoundedMap<number, true>
+  readonly #counters: StemCounters = { forwarded: 0, fluffed: 0, embargoes: 0, loops: 0, rejected: 0 }
+
+  /**
+   * @param sampler - Must provide symmetric neighbors and report changes as events.
+   * @param createInner - Creates the broadcast layer. It may use timer kinds below 254, and its message tags must be
+   *   routed to this layer.
+   * @param accepts - Validates a payload that arrives on a stem. The inner layer validates the ones that it receives.
+   * @throws {OptionError} If an option is invalid.
+   */
+  constructor(
+    env: Env,
+    sampler: PeerSampler,
+    hash: Hash,
+    createInner: (env: Env) => Layer & Dissemination,
+    options: Partial<StemOptions> = {},
+    accepts: (payload: Uint8Array, from: PeerId) => boolean = () => true,
+  ) {
+    this.#accepts = accepts
+    this.#env = env
+    this.#hash = hash
+    this.#options = stemOptions(options)
+    this.#routes = new StemRoutes(sampler, this.#options.stemPeers, () => env.random())
+    this.#delivered = new BoundedMap(this.#options.maxSeenIds)
+    this.#inner = createInner(new InnerEnv(env, (event) => this.#onFluff(event)))
+  }
+
+  get counters(): Readonly<StemCounters> {
+    return this.#counters
+  }
+
+  /** The number of forwarded messages that have not been seen fluffed yet. */
+  get embargoed(): number {
+    return this.#embargoed.size
+  }
+
+  start(): void {
+    this.#routes.renew(this.#options.fluffProbability)
+    this.#env.setTimer(randomFloat(() => this.#env.random()) * this.#options.epochMs, TIMER.epoch, 0)
+    this.#inner.start()
+  }
+
+  /**
+   * @param hasStem - `false` fluffs the message at once, which is faster but does not hide its origin.
+   * @throws {RangeError} If the payload is too large.
+   */
+  broadcast(payload: Uint8Array, hasStem = true): number {
+    const { maxPayloadBytes } = this.#options
+    if (payload.length > maxPayloadBytes) {
+      throw new RangeError(`the payload is ${payload.length} bytes, but the limit is ${maxPayloadBytes}`)
+    }
+    const body = salted(payload, () => this.#env.random())
+    const id = contentId(this.#hash, body)
+    this.#deliver({ id, from: this.#env.self, hops: 0, payload })
+    if (hasStem)
+      this.#forward(this.#env.self, id, body) // whatever this node's role is
+    else this.#fluff(id, body)
+    return id
+  }
+
+  onMessage(from: PeerId, message: Message): void {
+    if (message.tag === RELAY_TAGS.stem) this.#onStem(from, (message as Stem).body)
+    else this.#inner.onMessage(from, message)
+  }
+
+  onTimer(kind: number, key: number): void {
+    if (kind === TIMER.embargo) this.#onEmbargo(key)
+    else if (kind === TIMER.epoch) this.#onEpoch()
+    else this.#inner.onTimer(kind, key)
+  }
+
+  onEvent(event: LayerEvent): void {
+    const { type, peer, isUp } = event as NeighborEvent
+    if (type === 'neighbor' && !isUp) this.#routes.forget(peer)
+    this.#inner.onEvent(event)
+  }
+
+  #onEpoch(): void {
+    this.#routes.renew(this.#options.fluffProbability)
+    this.#env.setTimer(this.#options.epochMs, TIMER.epoch, 0)
+  }
+
+  #onStem(from: PeerId, body: Uint8Array): void {
+    const size = body.length - SALT_BYTES
+    if (size < 0 || size > this.#options.maxPayloadBytes) return this.#reject()
+    const id = contentId(this.#hash, body)
+    if (this.#embargoed.has(id)) {
+      this.#counters.loops++
+      this.#fluff(id, body)
+    } else if (this.#delivered.has(id) || !this.#accepts(stripSalt(body), from)) this.#reject()
+    else if (this.#routes.fluffs || !this.#hasRoomFor(from)) this.#fluff(id, body)
+    else this.#forward(from, id, body)
+  }
+
+  #reject(): void {
+    this.#counters.rejected++
+  }
+
+  #hasRoomFor(from: PeerId): boolean {
+    const { maxEmbargoed, maxEmbargoedPerPeer } = this.#options
+    return (
+      this.#embargoedBytes < MAX_EMBARGOED_BYTES &&
+      this.#embargoed.size < maxEmbargoed &&
+      (this.#countByPeer.get(from) ?? 0) < maxEmbargoedPerPeer
+    )
+  }
+
+  #forward(from: PeerId, id: number, body: Uint8Array): void {
+    const to = this.#routes.next(from)
+    if (to === undefined) return this.#fluff(id, body)
+    const { embargoMinMs, embargoMeanMs } = this.#options
+    const waitMs = embargoMinMs - ln((this.#env.random() + 0.5) / 0x100000000) * embargoMeanMs
+    this.#embargoed.set(id, { body, from, timer: this.#env.setTimer(waitMs, TIMER.embargo, id) })
+    this.#countByPeer.set(from, (this.#countByPeer.get(from) ?? 0) + 1)
+    this.#embargoedBytes += body.length
+    this.#counters.forwarded++
+    const stem: Stem = { tag: RELAY_TAGS.stem, body }
+    this.#env.send(to, stem, this.#env.sizeOf(stem) <= this.#env.packetBudget ? 'datagram' : 'stream')
+  }
+
+  #onEmbargo(id: number): void {
+    const embargoed = this.#embargoed.get(id)
+    if (embargoed === undefined) return
+    this.#counters.embargoes++
+    this.#fluff(id, embargoed.body)
+  }
+
+  #fluff(id: number, body: Uint8Array): void {
+    this.#release(id)
+    this.#counters.fluffed++
+    this.#inner.broadcast(body)
+  }
+
+  /** Handles an event from the inner layer: deduplicates deliveries and passes other events through. */
+  #onFluff(event: LayerEvent): void {
+    const delivery = event as DeliveredEvent
+    if (delivery.type !== 'delivered') return this.#env.emit(event)
+    const { from, hops, payload: body } = delivery
+    if (body.length < SALT_BYTES) return this.#reject()
+    const id = contentId(this.#hash, body)
+    this.#release(id)
+    if (!this.#delivered.has(id)) this.#deliver({ id, from, hops, payload: stripSalt(body) })
+  }
+
+  #release(id: number): void {
+    const embargoed = this.#embargoed.get(id)
+    if (embargoed === undefined) return
+    this.#env.clearTimer(embargoed.timer)
+    this.#embargoed.delete(id)
+    this.#embargoedBytes -= embargoed.body.length
+    const left = (this.#countByPeer.get(embargoed.from) ?? 1) - 1
+    if (left > 0) this.#countByPeer.set(embargoed.from, left)
+    else this.#countByPeer.delete(embargoed.from)
+  }
+
+  #deliver(message: Omit<DeliveredEvent, 'type'>): void {
+    this.#delivered.set(message.id, true)
+    const event: DeliveredEvent = { type: 'delivered', ...message }
+    this.#env.emit(event)
+  }
+}
+
+/** The inner layer's environment, which routes its events to the stem relay. */
+class InnerEnv extends WrappedEnv {
+  readonly #onEmit: (event: LayerEvent) => void
+
+  constructor(outer: Env, onEmit: (event: LayerEvent) => void) {
+    super(outer)
+    this.#onEmit = onEmit
+  }
+
+  override emit(event: LayerEvent): void {
+    this.#onEmit(event)
+  }
+}

@@ -1,0 +1,219 @@
+import { EventEmitter } from 'events'
+import { badOption, checkedPayload, copyPayload, HearsayError } from 'hearsay-common'
+import { type BoundedStreamOptions, safely } from 'hearsay-common/io'
+import type { DeliveredEvent } from 'hearsay/core'
+import {
+  BestEffortDrain,
+  type Context,
+  formatId,
+  Iterators,
+  type MountedProtocol,
+  nameOf,
+  PublishQueue,
+  type SendOptions,
+} from 'hearsay/plugin-api'
+import type { RelaySettings } from './options.ts'
+import type { BatchRelay } from './protocol/batch/batch-relay.ts'
+import { sizeOfItems } from './protocol/batch/batch.ts'
+import type { BatchEvent } from './protocol/batch/messages.ts'
+import type { StemRelay } from './protocol/stem/stem-relay.ts'
+
+/** Stays well below the default timeout of a leave. */
+const MAX_LINGER_MS = 4000
+
+/** An item that has reached this node. */
+export interface RelayItem {
+  /** Derived from the hash of the payload and a random salt, so that no member can substitute another payload. */
+  readonly id: string
+  /** Shared with other listeners and with the copies that are still to be sent, so do not modify it. */
+  readonly payload: Uint8Array
+  /** The name of the member that sent this copy. An item does not identify its publisher. */
+  readonly via: string
+}
+
+/** A complete batch whose items match its hash. Do not modify its bytes. */
+export interface RelayBatch {
+  /** Derived from the hash of the header and the items. */
+  readonly id: string
+  readonly header: Uint8Array
+  readonly items: readonly Uint8Array[]
+  /** The name of the member that sent this copy. */
+  readonly via: string
+}
+
+/** The events of {@link Relay}. */
+export interface RelayEvents {
+  item: [item: RelayItem]
+  batch: [batch: RelayBatch]
+}
+
+/**
+ * `node.relay`. Every listener and every async iterator receives each item or batch once, including this node's.
+ *
+ * @example
+ * node.relay.on('item', ({ id }) => console.log(id))
+ */
+export class Relay extends EventEmitter<RelayEvents> {
+  readonly #context: Context
+  readonly #items: MountedProtocol<StemRelay, DeliveredEvent>
+  readonly #batches: MountedProtocol<BatchRelay, BatchEvent>
+  readonly #settings: RelaySettings
+  readonly #itemIterators: Iterators<RelayItem>
+  readonly #batchIterators: Iterators<RelayBatch>
+  readonly #itemPacer: Pacer
+  readonly #batchPacer: Pacer
+
+  /** @internal Use the `relay` plugin. */
+  constructor(
+    context: Context,
+    items: MountedProtocol<StemRelay, DeliveredEvent>,
+    batches: MountedProtocol<BatchRelay, BatchEvent>,
+    settings: RelaySettings,
+    onDrained: () => void,
+  ) {
+    super()
+    this.#context = context
+    this.#items = items
+    this.#batches = batches
+    this.#settings = settings
+    this.#itemIterators = new Iterators(context)
+    this.#batchIterators = new Iterators(context)
+    const { trickleMs, reconcileMs } = settings.announce
+    const windowMs = Math.max(1000, 10 * (trickleMs + reconcileMs))
+    const drain = new BestEffortDrain(context, 'relay', Math.min(windowMs, MAX_LINGER_MS), onDrained)
+    this.#itemPacer = new Pacer(context, drain, windowMs)
+    this.#batchPacer = new Pacer(context, drain, 1000)
+    context.hook('close', () => {
+      this.#itemIterators.end()
+      this.#batchIterators.end()
+    })
+    items.on('delivered', ({ id, payload, from }) => {
+      const item = { id: formatId(id), payload, via: nameOf(context, from) }
+      this.#itemIterators.push(item)
+      safely(() => this.emit('item', item))
+    })
+    batches.on('batch', (event) => {
+      const batch = {
+        id: formatId(event.id),
+        header: event.header,
+        items: event.items,
+        via: nameOf(context, event.from),
+      }
+      this.#batchIterators.push(batch)
+      safely(() => this.emit('batch', batch))
+    })
+  }
+
+  /**
+   * Announces an item, and resolves with its id. Publishing the same payload again creates another item.
+   *
+   * Members fetch an item after its announcement, so it has to stay in memory until then. The call therefore waits once
+   * this node has published a quarter of `maxRetainedBytes` (4 MiB) or half of `maxAnnounced` (2500 items) in a second.
+   *
+   * @param payload - A string (sent as UTF-8) or bytes, at most `maxPayloadBytes` (default: 1 MiB).
+   * @throws {HearsayError} `ERR_TOO_LARGE`, `ERR_ABORTED` or `ERR_CLOSED`.
+   * @example
+   * await node.relay.publish('transfer 1')
+   */
+  async publish(payload: string | Uint8Array, options: SendOptions = {}): Promise<string> {
+    const { announce, stem, hasStem } = this.#settings
+    const bytes = checkedPayload(payload, stem.maxPayloadBytes, 'relay.maxPayloadBytes')
+    const share = Math.max((4 * bytes.length) / announce.maxRetainedBytes, 2 / announce.maxAnnounced)
+    const id = await this.#itemPacer.run(share, () => this.#items.layer.broadcast(bytes, hasStem), options)
+    await this.#items.drained(options)
+    return formatId(id)
+  }
+
+  /**
+   * Sends an ordered list of items, and resolves with the id of the batch. An item that a member has already received
+   * costs 6 bytes; the member fetches the others. Publishing an identical batch again has no effect. The call waits
+   * once this node has published half of `batch.maxRetained` (5 batches) in a second.
+   *
+   * @param header - At most `batch.maxHeaderBytes` (default: 256).
+   * @param items - At most `batch.maxItems` (65,536), of `batch.maxBatchBytes` (4 MiB) in total.
+   * @throws {HearsayError} `ERR_TOO_LARGE`, `ERR_BAD_OPTION`, `ERR_ABORTED` or `ERR_CLOSED`.
+   * @example
+   * await node.relay.publishBatch('block 1', ['transfer 1', 'transfer 2'])
+   */
+  async publishBatch(
+    header: string | Uint8Array,
+    items: readonly (string | Uint8Array)[],
+    options: SendOptions = {},
+  ): Promise<string> {
+    const { maxHeaderBytes, maxItems, maxBatchBytes, maxRetained } = this.#settings.batch
+    const head = checkedPayload(header, maxHeaderBytes, 'relay.batch.maxHeaderBytes')
+    if (!Array.isArray(items)) throw badOption('the items of a batch must be an array')
+    const copies = Array.from(items, copyPayload)
+    const bytes = sizeOfItems(copies)
+    if (copies.length > maxItems || bytes > maxBatchBytes) {
+      const limits = `the limits are ${maxItems} and ${maxBatchBytes}`
+      throw new HearsayError('ERR_TOO_LARGE', `the batch has ${copies.length} items and ${bytes} bytes, but ${limits}`)
+    }
+    const id = await this.#batchPacer.run(2 / maxRetained, () => this.#batches.layer.broadcast(head, copies), options)
+    await this.#batches.drained(options)
+    return formatId(id)
+  }
+
+  /**
+   * Adds an item that this node already has, such as one loaded from disk, to the pool from which batches are rebuilt.
+   * Nothing is sent or emitted. Beyond `batch.maxPooled` items (100,000) or `batch.maxPooledBytes` (32 MiB), the oldest
+   * are evicted, and fetched again if a batch contains them.
+   *
+   * @param payload - A string (as UTF-8) or bytes, at most `batch.maxBatchBytes` (default: 4 MiB).
+   * @throws {HearsayError} `ERR_TOO_LARGE`, `ERR_BAD_OPTION` or `ERR_CLOSED`.
+   * @example
+   * node.relay.preload('transfer 1')
+   */
+  preload(payload: string | Uint8Array): void {
+    this.#context.assertOpen()
+    const bytes = checkedPayload(payload, this.#settings.batch.maxBatchBytes, 'relay.batch.maxBatchBytes')
+    this.#context.run(() => this.#batches.layer.offer(bytes))
+  }
+
+  /**
+   * Returns an async iterator of future items. It ends when the node closes or the signal is aborted. If its buffer
+   * overflows, the oldest item is dropped and counted as `ERR_SLOW_CONSUMER` in `stats().dropped`.
+   *
+   * @example
+   * for await (const { id } of node.relay.items()) console.log(id)
+   */
+  items(options?: BoundedStreamOptions): AsyncIterableIterator<RelayItem> {
+    return this.#itemIterators.open(options)
+  }
+
+  /** Like {@link items}, for batches. */
+  batches(options?: BoundedStreamOptions): AsyncIterableIterator<RelayBatch> {
+    return this.#batchIterators.open(options)
+  }
+}
+
+/** Limits how much is published per time window, so that nothing is evicted before the neighbors have requested it. */
+class Pacer {
+  readonly #context: Context
+  readonly #drain: BestEffortDrain
+  readonly #windowMs: number
+  readonly #queue: PublishQueue
+  #window = { endsAt: 0, used: 0 }
+
+  constructor(context: Context, drain: BestEffortDrain, windowMs: number) {
+    this.#drain = drain
+    this.#context = context
+    this.#windowMs = windowMs
+    this.#queue = new PublishQueue(context, windowMs / 10, 2 * windowMs)
+  }
+
+  /** @param share - The fraction of a window's capacity that the call uses. */
+  run(share: number, broadcast: () => number, options: SendOptions): Promise<number> {
+    const hasRoom = (): boolean => {
+      const now = this.#context.host.now()
+      if (now >= this.#window.endsAt) this.#window = { endsAt: now + this.#windowMs, used: 0 }
+      return this.#window.used < 1
+    }
+    const send = (): number => {
+      this.#drain.beforeSend()
+      this.#window.used += share
+      return this.#context.run(broadcast)
+    }
+    return this.#queue.run(hasRoom, send, options)
+  }
+}

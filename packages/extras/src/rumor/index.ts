@@ -1,0 +1,189 @@
+import { EventEmitter } from 'events'
+import type { Member } from 'hearsay'
+import { checkAtMost, checkedPayload, checkNames, checkTypes, OptionError } from 'hearsay-common'
+import { type BoundedStreamOptions, safely } from 'hearsay-common/io'
+import type { DeliveredEvent, PeerId } from 'hearsay/core'
+import {
+  BestEffortDrain,
+  formatId,
+  guarded,
+  Iterators,
+  memberOf,
+  type MountedProtocol,
+  nameOf,
+  type Plugin,
+  type PluginContext,
+  PublishQueue,
+  type SendOptions,
+} from 'hearsay/plugin-api'
+import { MAX_ENTRIES } from './protocol/messages.ts'
+import { RUMOR_DEFAULTS, type RumorOptions, rumorOptions } from './protocol/options.ts'
+import { MAX_RUMOR_BYTES, RUMOR_PROTOCOL } from './protocol/protocol.ts'
+import { Rumor, type RumorCounters } from './protocol/rumor.ts'
+import { WeightedSampler } from './protocol/weighted-sampler.ts'
+
+/** A leaving node spreads its last rumor for this many cycles, so that several members carry it on. */
+const LINGER_CYCLES = 4
+
+/** Options for {@link rumor}. All members should use the same `mode`, `stop` and `maxPayloadBytes` (at most 1 MiB). */
+export interface RumorPluginOptions extends Partial<RumorOptions> {
+  /**
+   * Returns how strongly to prefer a member as a gossip partner, relative to the others. It is called for every member
+   * in every cycle. A weight that is not a positive finite number counts as 0, as does an exception, which also emits
+   * an `ERR_CALLBACK` warning. Default: partners are chosen uniformly.
+   */
+  readonly weight?: (member: Member) => number
+  /** The fraction of partners chosen regardless of `weight`, so that every member is reached. Default: 0.2. */
+  readonly uniformShare?: number
+  /**
+   * Returns whether this node spreads a rumor that it has received. The rumor is delivered in either case, and a node
+   * always spreads its own. An exception counts as `true`, and emits an `ERR_CALLBACK` warning. Default: always.
+   */
+  readonly forward?: (payload: Uint8Array) => boolean
+}
+
+/** A rumor that has reached this node. */
+export interface ReceivedRumor {
+  readonly id: string
+  /** Shared with other listeners and with the copies that are still to be sent, so do not modify it. */
+  readonly payload: Uint8Array
+  /** The name of the member that passed the rumor on. A rumor does not identify its publisher. */
+  readonly via: string
+  /** The number of hops from the publisher: 0 for this node's own rumors. */
+  readonly hops: number
+}
+
+/** The events of {@link Rumors}. */
+export interface RumorEvents {
+  message: [rumor: ReceivedRumor]
+}
+
+/** The fields that {@link rumor} adds to `node.stats()`. */
+export interface RumorStats {
+  /** The counters since the node started, and the number of rumors that it is spreading now. */
+  readonly rumor: Readonly<RumorCounters> & { readonly active: number }
+}
+
+/** What {@link rumor} adds to a node. */
+export interface RumorApi {
+  readonly rumor: Rumors
+}
+
+/**
+ * Adds `node.rumor`: best-effort broadcast by rumor mongering (Demers et al., PODC 1987) to the members that have this
+ * plugin.
+ *
+ * @throws {OptionError} If an option is invalid.
+ * @example
+ * const node = await createNode({ plugins: [rumor({ weight: ({ tags }) => (tags['zone'] === 'a' ? 10 : 1) })] })
+ * node.rumor.on('message', ({ payload }) => console.log(Buffer.from(payload).toString()))
+ * await node.rumor.publish('invalidate user:42')
+ */
+export function rumor(options: RumorPluginOptions = {}): Plugin<RumorApi, never, RumorStats> {
+  checkNames('rumor', options, [...Object.keys(RUMOR_DEFAULTS), 'weight', 'uniformShare', 'forward'])
+  const { weight, forward = () => true, uniformShare: floor = 0.2, ...overrides } = options
+  checkTypes('rumor', 'function', { weight, forward })
+  if (!(typeof floor === 'number' && floor >= 0 && floor <= 1))
+    throw new OptionError('rumor', 'uniformShare', floor, 'a number from 0 to 1')
+  const settings = rumorOptions(overrides)
+  checkAtMost('rumor', settings, { maxPayloadBytes: MAX_RUMOR_BYTES })
+  return {
+    name: 'rumor',
+    setup(context) {
+      const shouldForward = (payload: Uint8Array): boolean =>
+        guarded(context, 'rumor.forward', true, () => forward(payload))
+      const mounted = context.mount(RUMOR_PROTOCOL, (env, peers) => {
+        if (weight === undefined) return new Rumor(env, peers, settings, shouldForward)
+        const weightOf = (peer: PeerId): number => {
+          const member = memberOf(context, peer)
+          return member === undefined ? 0 : guarded(context, 'rumor.weight', 0, () => weight(member))
+        }
+        return new Rumor(
+          env,
+          new WeightedSampler(peers, weightOf, () => env.random(), { floor }),
+          settings,
+          shouldForward,
+        )
+      })
+      context.stats(() => ({ rumor: { ...mounted.layer.counters, active: mounted.layer.active } }))
+      return { rumor: new Rumors(context, mounted, settings) }
+    },
+  }
+}
+
+/**
+ * `node.rumor`. Every `message` listener and every async iterator receives each rumor once, including this node's.
+ *
+ * @example
+ * for await (const { payload } of node.rumor) console.log(payload.length)
+ */
+export class Rumors extends EventEmitter<RumorEvents> implements AsyncIterable<ReceivedRumor> {
+  readonly #context: PluginContext<never, RumorStats>
+  readonly #mounted: MountedProtocol<Rumor, DeliveredEvent>
+  readonly #options: RumorOptions
+  readonly #iterators: Iterators<ReceivedRumor>
+  readonly #queue: PublishQueue
+  readonly #drain: BestEffortDrain
+
+  /** @internal Use the {@link rumor} plugin. */
+  constructor(
+    context: PluginContext<never, RumorStats>,
+    mounted: MountedProtocol<Rumor, DeliveredEvent>,
+    options: RumorOptions,
+  ) {
+    super()
+    this.#context = context
+    this.#mounted = mounted
+    this.#options = options
+    this.#iterators = new Iterators(context)
+    this.#queue = new PublishQueue(context, options.cycleMs, 2 * (options.cutOff + 1) * options.cycleMs)
+    this.#drain = new BestEffortDrain(context, 'rumor', LINGER_CYCLES * options.cycleMs)
+    context.hook('close', () => this.#iterators.end())
+    mounted.on('delivered', ({ id, payload, from, hops }) => {
+      const received = { id: formatId(id), payload, via: nameOf(context, from), hops }
+      this.#iterators.push(received)
+      safely(() => this.emit('message', received))
+    })
+  }
+
+  /**
+   * Starts spreading a rumor, and resolves with its id. It reaches each member with high probability, in no particular
+   * order. Waits while this node is spreading 64 rumors, which is as many as one exchange carries.
+   *
+   * @param payload - A string (sent as UTF-8) or bytes, at most `maxPayloadBytes` (default: 64 KiB).
+   * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_ABORTED`; `ERR_CLOSED`; `ERR_BUSY` if the rumors of other members
+   *   leave no capacity for twice the maximum lifetime of a rumor.
+   * @example
+   * await node.rumor.publish('invalidate user:42')
+   */
+  async publish(payload: string | Uint8Array, options: SendOptions = {}): Promise<string> {
+    const { maxPayloadBytes, maxActive, maxRetainedBytes } = this.#options
+    const bytes = checkedPayload(payload, maxPayloadBytes, 'rumor.maxPayloadBytes')
+    const { layer } = this.#mounted
+    const hasRoom = (): boolean =>
+      layer.active < Math.min(MAX_ENTRIES, maxActive) && layer.usage.bytes + bytes.length <= maxRetainedBytes
+    const send = (): number => {
+      this.#drain.beforeSend()
+      return this.#context.run(() => layer.broadcast(bytes))
+    }
+    const id = await this.#queue.run(hasRoom, send, options)
+    await this.#mounted.drained(options)
+    return formatId(id)
+  }
+
+  /**
+   * Returns an async iterator of future rumors. It ends when the node closes or the signal is aborted. If its buffer
+   * overflows, the oldest rumor is dropped and counted as `ERR_SLOW_CONSUMER` in `stats().dropped`.
+   *
+   * @example
+   * for await (const { via, hops } of node.rumor.messages({ limit: 100 })) console.log(via, hops)
+   */
+  messages(options?: BoundedStreamOptions): AsyncIterableIterator<ReceivedRumor> {
+    return this.#iterators.open(options)
+  }
+
+  /** Returns {@link messages} with its default options. */
+  [Symbol.asyncIterator](): AsyncIterableIterator<ReceivedRumor> {
+    return this.messages()
+  }
+}

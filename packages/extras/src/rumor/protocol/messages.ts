@@ -1,0 +1,58 @@
+import type { Message } from 'hearsay/core'
+
+/** The tags of the rumor mongering messages. */
+export const RUMOR_TAGS = {
+  call: 0,
+  response: 1,
+  feedback: 2,
+  bodies: 3,
+} as const
+
+/** Maximum rumors per message (about 1000 bytes without payloads). */
+export const MAX_ENTRIES = 64
+
+/** A rumor in a message, with or without its payload. */
+export interface RumorEntry {
+  readonly id: number
+  /** The hop count, including this hop. */
+  readonly hops: number
+  /** Cycles since the rumor was first broadcast, as far as the sender knows. */
+  readonly age: number
+  /** The sender's median-counter state for the rumor, or 0 with other stopping rules. */
+  readonly counter: number
+  /** Omitted if the receiver has to request it. */
+  readonly payload?: Uint8Array
+}
+
+/** Starts a contact. Carries the caller's rumors (push), and sets `asks` to request the callee's (pull). */
+export interface RumorCall extends Message {
+  readonly tag: typeof RUMOR_TAGS.call
+  readonly rumors: readonly RumorEntry[]
+  readonly asks: boolean
+}
+
+/** The callee's rumors, in response to a pull. */
+export interface RumorResponse extends Message {
+  readonly tag: typeof RUMOR_TAGS.response
+  readonly rumors: readonly RumorEntry[]
+}
+
+/** Feedback on the rumors in a call or response. Each id appears in one list. */
+export interface RumorFeedback extends Message {
+  readonly tag: typeof RUMOR_TAGS.feedback
+  /** Ids that were new, except those in `requested`. */
+  readonly needed: readonly number[]
+  /** Ids that were already known. */
+  readonly redundant: readonly number[]
+  /** Ids that were new and whose payload is requested. */
+  readonly requested: readonly number[]
+}
+
+/** The payloads requested by a feedback message. */
+export interface RumorBodies extends Message {
+  readonly tag: typeof RUMOR_TAGS.bodies
+  readonly rumors: readonly RumorEntry[]
+}
+
+/** The messages of the rumor mongering protocol. */
+export type RumorMessage = RumorCall | RumorResponse | RumorFeedback | RumorBodies

@@ -1,0 +1,85 @@
+import type { PeerId } from 'hearsay/core'
+
+/** A peer that announced a rumor, and its median-counter state for it. */
+export interface RumorSource {
+  readonly peer: PeerId
+  readonly counter: number
+}
+
+interface PendingRequest {
+  readonly announcers: RumorSource[]
+  /** The number of announcers that have been asked. */
+  asked: number
+  askedIn: number
+}
+
+/** Pending requests for the payloads of announced rumors, bounded in total and per announcer. */
+export class PayloadRequests {
+  readonly #requests = new Map<number, PendingRequest>()
+  /** The number of pending requests, by first announcer. */
+  readonly #countByPeer = new Map<PeerId, number>()
+
+  get size(): number {
+    return this.#requests.size
+  }
+
+  has(id: number): boolean {
+    return this.#requests.has(id)
+  }
+
+  /** Records an announcement of a missing payload. Returns whether to request it from this announcer now. */
+  addSource(id: number, announcer: RumorSource, cycle: number): boolean {
+    const request = this.#requests.get(id)
+    if (request !== undefined) {
+      const isNew = request.announcers.every(({ peer }) => peer !== announcer.peer)
+      if (isNew && request.announcers.length < MAX_ANNOUNCERS) request.announcers.push(announcer)
+      return false
+    }
+    const count = this.#countByPeer.get(announcer.peer) ?? 0
+    if (count >= MAX_PER_PEER || this.#requests.size >= MAX_REQUESTS) return false // such a flood of announcements is bogus
+    this.#countByPeer.set(announcer.peer, count + 1)
+    this.#requests.set(id, { announcers: [announcer], asked: 1, askedIn: cycle })
+    return true
+  }
+
+  /** Returns whether the payload has been requested from this peer. */
+  isAsked(id: number, peer: PeerId): boolean {
+    const request = this.#requests.get(id)
+    return request?.announcers.slice(0, request.asked).some((announcer) => announcer.peer === peer) ?? false
+  }
+
+  /** Removes a request and returns its announcers. */
+  take(id: number): readonly RumorSource[] {
+    const request = this.#requests.get(id)
+    if (request === undefined) return []
+    this.#requests.delete(id)
+    const { peer } = request.announcers[0] as RumorSource
+    const left = (this.#countByPeer.get(peer) ?? 1) - 1
+    if (left > 0) this.#countByPeer.set(peer, left)
+    else this.#countByPeer.delete(peer)
+    return request.announcers
+  }
+
+  /** Starts a cycle. Returns the next announcer to ask for each request that has timed out. */
+  startCycle(cycle: number): { readonly peer: PeerId; readonly id: number }[] {
+    const next: { peer: PeerId; id: number }[] = []
+    for (const [id, request] of this.#requests) {
+      if (cycle - request.askedIn < TIMEOUT_CYCLES) continue
+      const announcer = request.announcers[request.asked]
+      request.asked++
+      request.askedIn = cycle
+      if (announcer === undefined)
+        this.take(id) // a later announcement starts over
+      else next.push({ peer: announcer.peer, id })
+    }
+    return next
+  }
+}
+
+/** How many cycles to wait for each announcer. */
+const TIMEOUT_CYCLES = 2
+const MAX_ANNOUNCERS = 4
+/** The last announcer is asked at most this many cycles after its announcement. */
+export const REQUEST_WINDOW_CYCLES: number = TIMEOUT_CYCLES * MAX_ANNOUNCERS
+const MAX_PER_PEER = 128
+const MAX_REQUESTS = 4096

@@ -1,0 +1,78 @@
+import { OptionError, randomFloat } from 'hearsay-common'
+import type { PeerId, PeerSampler } from 'hearsay/core'
+
+/** Options for {@link WeightedSampler}. */
+export interface WeightedOptions {
+  /**
+   * The fraction of picks that ignore the weights, from 0 to 1. These keep the overlay connected. Default 0.2, which is
+   * not from a paper.
+   */
+  readonly floor?: number
+}
+
+/**
+ * Samples another sampler's peers by weight, for example to prefer nearby peers, the same zone or a compatible version.
+ * Weights alone would split the cluster into disconnected groups, so a fraction of the picks is uniform.
+ *
+ * @example
+ * const sameZone = new Set(peers)
+ * const nearby = new WeightedSampler(sampler, (peer) => (sameZone.has(peer) ? 1 : 0.1), () => env.random())
+ */
+export class WeightedSampler implements PeerSampler {
+  readonly #source: PeerSampler
+  readonly #weightOf: (peer: PeerId) => number
+  readonly #random: () => number
+  readonly #floor: number
+
+  /**
+   * @param weightOf - Returns a peer's weight. Negative, infinite and NaN weights count as 0.
+   * @param random - A uint32 source.
+   * @throws OptionError
+   */
+  constructor(
+    source: PeerSampler,
+    weightOf: (peer: PeerId) => number,
+    random: () => number,
+    { floor = 0.2 }: WeightedOptions = {},
+  ) {
+    if (!(floor >= 0 && floor <= 1)) throw new OptionError('weighted', 'floor', floor, 'a number from 0 to 1')
+    this.#source = source
+    this.#weightOf = weightOf
+    this.#random = random
+    this.#floor = floor
+  }
+
+  get neighbors(): readonly PeerId[] {
+    return this.#source.neighbors
+  }
+
+  sample(count: number): PeerId[] {
+    const peers = this.#source.neighbors.slice()
+    const weights = new Array<number>(peers.length)
+    for (let i = 0; i < peers.length; i++) weights[i] = positive(this.#weightOf(peers[i] as PeerId))
+    const sampled: PeerId[] = []
+    while (sampled.length < count && peers.length > 0) {
+      const index = this.#pickIndex(weights)
+      sampled.push(peers[index] as PeerId)
+      if (sampled.length === count) break
+      peers.splice(index, 1)
+      weights.splice(index, 1)
+    }
+    return sampled
+  }
+
+  /** Returns a random index into a nonempty list of weights. */
+  #pickIndex(weights: readonly number[]): number {
+    let sum = 0
+    for (let i = 0; i < weights.length; i++) sum += weights[i] as number
+    const fraction = randomFloat(this.#random)
+    if (sum === 0 || randomFloat(this.#random) < this.#floor) return Math.floor(fraction * weights.length)
+    let remaining = fraction * sum
+    for (let i = 0; i < weights.length; i++) if ((remaining -= weights[i] as number) < 0) return i
+    return weights.length - 1 // rounding may leave the sum slightly short
+  }
+}
+
+function positive(weight: number): number {
+  return weight > 0 && weight < Number.POSITIVE_INFINITY ? weight : 0
+}
