@@ -1,11 +1,5 @@
-import {
-  DurationHistogram,
-  type ExchangeStats,
-  type SocketLimits,
-  UNAUTHENTICATED_LIMITS,
-  WireError,
-} from 'hearsay-common'
-import { type Slot, SocketBudget } from 'hearsay-common/io'
+import { DurationHistogram, type ExchangeStats, type SocketLimits, WireError } from 'hearsay-common'
+import { type Slot, SocketBudget, UNAUTHENTICATED_LIMITS } from 'hearsay-common/io'
 import { LABEL_HEADER } from '../codec/frame/label.ts'
 import type { StreamCodec, StreamReader } from '../codec/index.ts'
 import type { PeerId } from '../core/env.ts'

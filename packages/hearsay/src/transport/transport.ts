@@ -2,13 +2,12 @@ import {
   type ExchangeStats,
   Slab,
   type Steps,
-  UNAUTHENTICATED_LIMITS,
   varintLength,
   type VarintReader,
   WireError,
   writeVarint,
 } from 'hearsay-common'
-import { SocketBudget } from 'hearsay-common/io'
+import { SocketBudget, UNAUTHENTICATED_LIMITS } from 'hearsay-common/io'
 import { ByteCounter, MsgpackWriter } from 'hearsay-common/msgpack'
 import { Addresses, PacketCodec, StreamCodec, type WireCipher } from '../codec/index.ts'
 import { WIRE_IDS } from '../codec/memberlist/message-ids.ts'
