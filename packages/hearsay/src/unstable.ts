@@ -24,7 +24,7 @@ export {
   type Level,
 } from './membership/detection/phi/heartbeats/options.ts'
 export { HEARTBEAT_PROTOCOL } from './membership/detection/phi/heartbeats/protocol.ts'
-export { Bulk, type BulkCounters } from './features/payloads/protocol/bulk.ts'
+export { Bulk, type BulkCounters } from './features/payloads/protocol/payload-exchange.ts'
 export type { BulkDoneEvent, BulkEvent, BulkFoundEvent } from './features/payloads/protocol/events.ts'
 export { BULK_TAGS, type BulkMessage } from './features/payloads/protocol/messages.ts'
 export { BULK_DEFAULTS, bulkOptions, type BulkOptions } from './features/payloads/protocol/options.ts'

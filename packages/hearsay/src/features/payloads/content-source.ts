@@ -3,7 +3,7 @@ import type { PeerId } from '../../core/env.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import { withChunkBuffer } from './chunk-buffers.ts'
 import type { Content } from './content.ts'
-import type { Bulk } from './protocol/bulk.ts'
+import type { Bulk } from './protocol/payload-exchange.ts'
 import type { BulkEvent } from './protocol/events.ts'
 import type { PartSource } from './protocol/part-store.ts'
 

@@ -1,5 +1,5 @@
 import type { PluginContext } from '../../node/plugin.ts'
-import type { Bulk } from './protocol/bulk.ts'
+import type { Bulk } from './protocol/payload-exchange.ts'
 import type { OnContentError } from './content-source.ts'
 import type { Content } from './content.ts'
 import { SharedPayload } from './shared-payload.ts'

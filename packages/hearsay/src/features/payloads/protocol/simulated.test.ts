@@ -9,7 +9,7 @@ import { Participants } from '../../../replication/overlay/protocol/participants
 import { RENDEZVOUS_TAGS } from '../../../replication/rendezvous/protocol/messages.ts'
 import { RENDEZVOUS_PROTOCOL } from '../../../replication/rendezvous/protocol/protocol.ts'
 import { Rendezvous } from '../../../replication/rendezvous/protocol/rendezvous.ts'
-import { Bulk } from './bulk.ts'
+import { Bulk } from './payload-exchange.ts'
 import type { BulkEvent } from './events.ts'
 import { CHUNK_BYTES, encodeManifest, HASH_BYTES, type Manifest, createManifest, partCount } from './manifest.ts'
 import { BULK_TAGS, type BulkMessage } from './messages.ts'
