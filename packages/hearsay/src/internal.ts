@@ -4,7 +4,8 @@
 // Go's msgpack dialect and Serf's filters, for the agent's implementation of Serf's RPC protocol
 export { COORDINATE, type CoordinateBody } from './codec/serf/bodies.ts'
 export { coordinateBody } from './codec/serf/coordinates.ts'
-export { assertWithinStepLimit, compileExpression } from './features/serf/tag-expression.ts'
+export { compileExpression } from './features/serf/re2.ts'
+export { assertWithinStepLimit } from './features/serf/tag-expression.ts'
 
 // The diagnostic queries that every node answers, for `hearsay doctor`, `why` and `diff-views`
 export { MAX_REPORTED, OPINION, REPORT, SURVEY, VIEW, viewRequest } from './features/diagnostics/responders.ts'

@@ -2,7 +2,8 @@ import { badOption, checkOptionTypes, checkString, HearsayError, type OptionType
 import type { QueryFilter, TagFilter } from '../../membership/serf/messages.ts'
 import { MAX_QUERY_TIMEOUT_MS } from '../../membership/serf/queries.ts'
 import type { QueryOptions } from './query-api.ts'
-import { assertWithinStepLimit, matchesExpression } from './tag-expression.ts'
+import { compileExpression } from './re2.ts'
+import { assertWithinStepLimit } from './tag-expression.ts'
 
 /** The prefix of Serf's internal queries, which applications do not see. */
 const SERF_PREFIX = '_serf_'
@@ -58,7 +59,7 @@ export function toQueryFilters({ nodes, tags = {} }: QueryOptions): QueryFilter[
   validateOption('tags', () => assertWithinStepLimit(byTag))
   for (const { tag, expression } of byTag) {
     validateOption(`tags.${tag}: "${expression}" is not a valid RE2 expression`, () =>
-      matchesExpression(expression, ''),
+      compileExpression(expression),
     )
   }
   return nodes === undefined ? byTag : [{ kind: 'nodes', nodes: [...nodes] }, ...byTag]

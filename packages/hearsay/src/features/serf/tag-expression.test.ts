@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { TagFilter } from '../../membership/serf/messages.ts'
-import { assertWithinStepLimit, matchesExpression, matchesTags } from './tag-expression.ts'
+import { compileExpression } from './re2.ts'
+import { assertWithinStepLimit, matchesTags } from './tag-expression.ts'
 
 describe('tag expressions', () => {
   it('match anywhere in the value, with RE2 syntax', () => {
@@ -15,19 +16,19 @@ describe('tag expressions', () => {
       ['^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$', '0123abcd-0000-4000-8000-0123456789ab', true],
     ]
     for (const [expression, text, expected] of cases)
-      expect([expression, matchesExpression(expression, text)]).toEqual([expression, expected])
+      expect([expression, compileExpression(expression)(text)]).toEqual([expression, expected])
   })
 
   it('throw on invalid syntax and on features that RE2 omits', () => {
     for (const expression of ['(', 'a**', 'a(?=b)', '(a)\\1', 'a{1001}']) {
-      expect(() => matchesExpression(expression, 'a')).toThrow(/error parsing regexp/)
+      expect(() => compileExpression(expression)('a')).toThrow(/error parsing regexp/)
     }
   })
 
   it('are not vulnerable to catastrophic backtracking', () => {
     const text = `${'a'.repeat(65_535)}b`
     for (const expression of ['(a+)+$', '(a|aa)+$', '(.*)(.*)(.*)(.*)x']) {
-      expect(matchesExpression(expression, text)).toBe(false)
+      expect(compileExpression(expression)(text)).toBe(false)
     }
   })
 

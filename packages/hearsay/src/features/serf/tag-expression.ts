@@ -1,5 +1,5 @@
-import { RE2JS } from 're2js'
 import type { TagFilter } from '../../membership/serf/messages.ts'
+import { compileExpression } from './re2.ts'
 
 /**
  * The maximum matching cost per tag character, summed over a query's filters. The limit is needed because expressions
@@ -15,22 +15,11 @@ export function matchesTags(tags: Readonly<Record<string, string>>, filters: rea
   try {
     assertWithinStepLimit(filters)
     return filters.every(({ tag, expression }) => {
-      return matchesExpression(expression, Object.hasOwn(tags, tag) ? (tags[tag] as string) : '')
+      return compileExpression(expression)(Object.hasOwn(tags, tag) ? (tags[tag] as string) : '')
     })
   } catch {
     return false
   }
-}
-
-/** Returns whether an expression matches anywhere in a string. Throws if the expression is invalid. */
-export function matchesExpression(expression: string, text: string): boolean {
-  return compileExpression(expression)(text)
-}
-
-/** Compiles an expression to a reusable predicate. Throws if the expression is invalid. */
-export function compileExpression(expression: string): (text: string) => boolean {
-  const compiled = RE2JS.compile(expression)
-  return (text) => compiled.test(text)
 }
 
 /** Returns the steps that the filters take for each character. Throws if they are too expensive to evaluate. */
