@@ -1,10 +1,11 @@
 import { writeFile } from 'node:fs/promises'
 import { Session } from 'node:inspector/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode, type HearsayNode, type ReplicatedStore } from '../../packages/hearsay/src/index.ts'
+import type { ReplicatedStore } from '../../packages/hearsay/src/index.ts'
 import { waitUntil } from '../../test/support/wait-until.ts'
 import { serveParent } from '../support/forked-process.ts'
 import { keyOf, runWorkload, valueOf, type Workload } from './workload.ts'
+import { createDataNode, type DataNode } from '../../test/support/data-node.ts'
 
 /** A command for a hearsay process. */
 export type Command =
@@ -26,7 +27,7 @@ export interface Status {
 const DEFAULT_MAX_KEYS = 1_000_000
 const SYNC_TIMEOUT_MS = 1_800_000
 
-let node: HearsayNode
+let node: DataNode
 let store: ReplicatedStore
 const inspector = new Session()
 
@@ -40,7 +41,7 @@ serveParent<Command, Status>(async (command) => {
 async function execute(command: Command): Promise<unknown> {
   switch (command.type) {
     case 'start':
-      node = await createNode({
+      node = await createDataNode({
         name: `n${process.pid}`,
         bind: '127.0.0.1:0',
         key: new Uint8Array(32).fill(1),

@@ -2,10 +2,11 @@ import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createKeyPair, createNode, type HearsayNode, issueCertificate, type ReplicatedStore } from 'hearsay'
+import { createKeyPair, issueCertificate, type ReplicatedStore } from 'hearsay'
 import { waitUntil } from '../../test/support/wait-until.ts'
 import { cpuTimeOf } from '../support/cpu-time.ts'
 import { summarize } from '../support/statistics.ts'
+import { createDataNode, type DataNode } from '../../test/support/data-node.ts'
 
 const ROUNDS = 3
 const KEYS = 10_000
@@ -59,17 +60,17 @@ async function measure(isStrict: boolean, write: Write): Promise<number[]> {
 }
 
 /** Opens the store, waits until it has every key, and closes it. */
-async function openFully(node: HearsayNode, durable?: string): Promise<void> {
+async function openFully(node: DataNode, durable?: string): Promise<void> {
   const store = await node.store('bench', { durable })
   await waitUntil('the store has every key', () => store.size === KEYS)
   await store.close()
 }
 
-async function start(name: string, isStrict: boolean, seed?: string): Promise<HearsayNode> {
+async function start(name: string, isStrict: boolean, seed?: string): Promise<DataNode> {
   const { publicKey, privateKey } = createKeyPair()
   const certificate = issueCertificate({ name, publicKey, operatorKey: operator.privateKey })
   const strict = isStrict ? { privateKey, certificate, operators: [operator.publicKey] } : undefined
-  const node = await createNode({ name, bind: '127.0.0.1:0', join: seed, key, strict })
+  const node = await createDataNode({ name, bind: '127.0.0.1:0', join: seed, key, strict })
   await node.ready
   return node
 }

@@ -2,12 +2,13 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Mailbox, mailbox } from 'hearsay-extras'
 import { type Agent, createAgent } from '../../packages/agent/src/index.ts'
-import { createNode, createRevocation, type HearsayNode } from '../../packages/hearsay/src/index.ts'
+import { createRevocation } from '../../packages/hearsay/src/index.ts'
 import { createReplayFile, type ReplayFile, stringifyReplayFile } from '../../packages/hearsay/src/sim/index.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { CLUSTER_KEY } from './fixtures.ts'
 import type { Identities } from './identities.ts'
 import { SAMPLE_VALUES } from './values.ts'
+import { createDataNode, type DataNode } from '../support/data-node.ts'
 
 /** The lifetime of everything that expires. The tests set the clock to the time of the recording. */
 export const WEEK_MS: number = 7 * 86_400_000
@@ -24,8 +25,8 @@ export const REPLAY: ReplayFile = createReplayFile({
 const LOCAL = { bind: '127.0.0.1:0' }
 
 /** Starts the node `a`, which writes signed records if it has an identity. */
-export function startNode(strict?: Identities['a']): Promise<HearsayNode<[ReturnType<typeof mailbox>]>> {
-  return createNode({ name: 'a', ...LOCAL, key: CLUSTER_KEY, strict, plugins: [mailbox()] })
+export function startNode(strict?: Identities['a']): Promise<DataNode<[ReturnType<typeof mailbox>]>> {
+  return createDataNode({ name: 'a', ...LOCAL, key: CLUSTER_KEY, strict, plugins: [mailbox()] })
 }
 
 /** Opens the mailbox in a node's folder. */
@@ -97,8 +98,8 @@ async function recordNode(folder: string, strict?: Identities['a']): Promise<voi
 
 async function recordSnapshot(folder: string): Promise<void> {
   mkdirSync(folder)
-  await using b = await createNode({ name: 'b', ...LOCAL })
-  const a = await createNode({ name: 'a', ...LOCAL, join: b.address, snapshot: join(folder, 'members') })
+  await using b = await createDataNode({ name: 'b', ...LOCAL })
+  const a = await createDataNode({ name: 'a', ...LOCAL, join: b.address, snapshot: join(folder, 'members') })
   await a.ready
   a.sendEvent('deploy', 'v2')
   await a.close() // after a leave, it would not rejoin
@@ -118,7 +119,7 @@ async function recordAgent(dataDir: string, identities: Identities): Promise<voi
   for (const name of ['config', UNSAFE_STORE]) await (await agent.store(name)).set('name', name)
   await agent.node.revoke(createRevocation({ publicKey: identities.revoked, operatorKey }))
   // A member that is absent during a rotation keeps it from finishing.
-  const b = await createNode({ name: 'b', ...LOCAL, key: CLUSTER_KEY, strict: identities.b, join: agent.node.address })
+  const b = await createDataNode({ name: 'b', ...LOCAL, key: CLUSTER_KEY, strict: identities.b, join: agent.node.address })
   await b.ready
   await b.close()
   await waitUntil('b to fail', () => agent.node.member('b')?.status === 'failed')

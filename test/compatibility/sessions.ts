@@ -1,7 +1,6 @@
 import { decodeUtf8 } from 'hearsay-common'
 import type { NetworkListener, Socket, SocketListener } from '../../packages/hearsay/src/host/network.ts'
 import { catalog } from '../../packages/hearsay/src/plugins/index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { VirtualCrypto } from '../../packages/hearsay/src/testing/virtual-crypto.ts'
 import { VirtualHost } from '../../packages/hearsay/src/testing/virtual-host.ts'
 import { CONNECTION_MARKER } from '../../packages/hearsay/src/transport/connection.ts'
@@ -10,6 +9,7 @@ import { FixedCrypto } from './fixed-crypto.ts'
 import { CLUSTER_KEY } from './fixtures.ts'
 import type { Identities } from './identities.ts'
 import { SAMPLE_VALUES } from './values.ts'
+import { type DataNetwork, dataNetwork } from '../support/data-node.ts'
 
 /** The security settings with which a session is recorded. */
 export const MODES = ['plain', 'encrypted', 'strict'] as const
@@ -102,14 +102,14 @@ function optionsOf(name: 'a' | 'b', mode: Mode, identities: Identities) {
 
 /** A virtual network with real cryptography. Its first node, `b`, cannot dial, and its inputs are recorded. */
 class Session implements Disposable {
-  readonly net: VirtualNetwork
+  readonly net: DataNetwork
   readonly inputs: Input[] = []
   host!: VirtualHost
   listener!: NetworkListener
   readonly #undos: (() => void)[]
 
   constructor(seed: number) {
-    this.net = virtualNetwork({ seed, latency: 1 })
+    this.net = dataNetwork({ seed, latency: 1 })
     const real = new FixedCrypto()
     const crypto = VirtualCrypto.prototype
     let instances = 0

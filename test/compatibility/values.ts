@@ -1,10 +1,11 @@
 import { YjsDocument } from '../../packages/hearsay/src/adapters/yjs/index.ts'
 import * as hearsay from '../../packages/hearsay/src/index.ts'
+import type { DataNode } from '../support/data-node.ts'
 
 /** A CRDT with known contents. */
 export interface SampleValue {
   readonly expected: unknown
-  open(node: hearsay.HearsayNode, durable?: string): Promise<{ write(): void; read(): unknown; flush(): Promise<void> }>
+  open(node: DataNode, durable?: string): Promise<{ write(): void; read(): unknown; flush(): Promise<void> }>
 }
 
 function sample<S extends hearsay.CrdtState<S>, Api>(

@@ -15,7 +15,6 @@ import { SERF_TAGS } from '../../packages/hearsay/src/membership/serf/messages.t
 import { SWIM_TAGS } from '../../packages/hearsay/src/membership/swim/messages.ts'
 import { strictSettings } from '../../packages/hearsay/src/node/identity.ts'
 import { bindInstance, Trust } from '../../packages/hearsay/src/node/trust.ts'
-import { virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { Keyring } from '../../packages/hearsay/src/transport/keyring.ts'
 import { PacketSigner } from '../../packages/hearsay/src/transport/packet-signer.ts'
 import { intercept } from '../fuzz/structure/intercept.ts'
@@ -24,6 +23,7 @@ import { builtScript, inProject } from '../support/project.ts'
 import { FixedCrypto } from './fixed-crypto.ts'
 import { CLUSTER_KEY, stringify } from './fixtures.ts'
 import type { Identities } from './identities.ts'
+import { dataNetwork } from '../support/data-node.ts'
 
 /** One type of message, or one way to wrap messages. */
 export interface WireFormat {
@@ -68,7 +68,7 @@ async function allProtocols(): Promise<Protocol[]> {
   })
   try {
     for (const strict of [false, true]) {
-      const net = virtualNetwork({ strict })
+      const net = dataNetwork({ strict })
       const options = { key: CLUSTER_KEY, accrual: {}, partition: { expected: 1 } }
       net.crash(await net.createNode({ ...options, plugins: optional.map((plugin) => plugin()) }))
     }

@@ -7,8 +7,10 @@ import { type WireFixture, wireFormats } from './wire-formats.ts'
 
 /** Version 0.2.0 was never published, so no code is kept for the protocols that have changed since. */
 const DROPPED: Readonly<Record<string, readonly string[]>> = {
-  '0.2.0': ['invalidation', 'partition', 'rendezvous', 'ring', 'values', 'values_tree'],
+  '0.2.0': ['invalidation', 'partition', 'rendezvous', 'ring', 'crdt', 'crdt_tree'],
 }
+/** The former names of protocols. Only their ids are on the wire. */
+const RENAMED: Readonly<Record<string, string>> = { payload: 'payloads', values: 'crdt', values_tree: 'crdt_tree' }
 
 describe('the wire fixtures of the current version', () => {
   it('cover every message of every protocol', async () => {
@@ -25,7 +27,7 @@ describe.each(recordedVersions())('the wire format of %s', (version) => {
   it('decodes to the recorded values, which encode to the same bytes', async () => {
     const formats = await wireFormats(identities)
     for (const fixture of readFixture(version, 'messages.json') as WireFixture[]) {
-      const format = formats.get(fixture.format)
+      const format = formats.get(fixture.format.replace(/^\w+/, (name) => RENAMED[name] ?? name))
       if (format === undefined) throw new Error(`${fixture.format} no longer exists`)
       const { minVersion = format.protocol?.version } = format.protocol ?? {}
       if (dropped.includes(format.protocol?.name ?? '')) {

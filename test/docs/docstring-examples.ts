@@ -18,10 +18,10 @@ export interface Example {
 const AMBIENT = `
 import { createHash } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
-declare const node: HearsayNode<ReturnType<typeof clock | typeof endpointState | typeof gossipsub | typeof mailbox | typeof relay | typeof rumor>[]>
+declare const node: HearsayNode<ReturnType<typeof clock | typeof endpointState | typeof gossipsub | typeof mailbox | typeof relay | typeof rumor | typeof import('hearsay/plugins')['crdt' | 'payloads' | 'store']>[]>
 declare const topic: Topic, store: ReplicatedStore, session: StoreSession, gauge: Gauge
 declare const likes: ReplicatedValue<GCounter>, agent: Agent, error: unknown, token: string
-declare const net: VirtualNetwork, a: HearsayNode, b: HearsayNode, c: HearsayNode
+declare const net: VirtualNetwork, a: typeof node, b: typeof node, c: typeof node
 declare const sim: Simulation, createLayer: LayerFactory, createSimulation: (trace?: TraceMode) => Simulation
 declare const items: ItemSet, key: Uint8Array, request: Uint8Array, send: (request: Uint8Array) => Promise<Uint8Array>
 declare const env: Env, sampler: PeerSampler, peers: PeerId[], swim: Swim

@@ -4,14 +4,13 @@ import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { Envelope } from '../../packages/hearsay/src/core/protocol.ts'
 import type { Network, Socket } from '../../packages/hearsay/src/host/network.ts'
-import type { HearsayNode } from '../../packages/hearsay/src/plugins/plan-node.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { CONNECTION_MARKER } from '../../packages/hearsay/src/transport/connection.ts'
 import { FRAME, queueOf } from '../../packages/hearsay/src/transport/frames.ts'
 import { encodeEnvelope, envelopes } from '../support/arbitrary-envelopes.ts'
 import { IGNORE, NETWORK_TAP } from '../support/network-tap.ts'
 import { mutant, pick } from './mutate.ts'
 import { nativeDatagram } from './own-datagrams.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../support/data-node.ts'
 
 /** With these options, a node mounts the protocols of all default plugins, which have the ids up to 12, except `tree`. */
 const OPTIONS = { accrual: {}, partition: { expected: 3 } }
@@ -27,13 +26,13 @@ const MESSAGES = MOUNTED.flatMap((name) => {
 
 /** Two healthy nodes, and a real member whose network the test uses to send whatever it likes to the first. */
 class Attack {
-  readonly net: VirtualNetwork = virtualNetwork({ seed: 1 })
+  readonly net: DataNetwork = dataNetwork({ seed: 1 })
   readonly rng: Rng = new Rng(1)
   /** The bytes that the hostile member wrote to its first persistent connection: the handshake, the hello, and then records. */
   readonly recorded: Uint8Array[] = []
-  target!: HearsayNode
-  hostile!: HearsayNode
-  #witness!: HearsayNode
+  target!: DataNode
+  hostile!: DataNode
+  #witness!: DataNode
   #network!: Network
   #to!: PeerId
 

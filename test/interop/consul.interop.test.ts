@@ -2,11 +2,11 @@ import { randomUUID } from 'node:crypto'
 import { describe, it } from 'vitest'
 import { type CheckResult, diagnose } from '../../packages/agent/src/diagnosis/doctor.ts'
 import { gatherFindings } from '../../packages/agent/src/diagnosis/findings.ts'
-import { createNode, type HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { catalog } from '../../packages/hearsay/src/plugins/index.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { requirePeer } from '../support/skips.ts'
 import { HashicorpServer, KEY, type ListedMember, MODES, type Pool } from './hashicorp-server.ts'
+import { createDataNode, type DataNode } from '../support/data-node.ts'
 
 /** Consul's HTTP API gives a member's status as an index into this list. */
 const STATUSES = ['none', 'alive', 'leaving', 'left', 'failed']
@@ -129,12 +129,12 @@ it.concurrent('the doctor notices that Consul has refused a member of another da
   const { server, lan } = await startConsul(requirePeer('consul', context), undefined)
   await using _ = server
   const admitted = await server.join(lan, 'admitted', clientTags())
-  const refused = await createNode({ name: 'refused', bind: '127.0.0.1:0', tags: { ...clientTags(), dc: 'dc2' } })
+  const refused = await createDataNode({ name: 'refused', bind: '127.0.0.1:0', tags: { ...clientTags(), dc: 'dc2' } })
   context.onTestFinished(() => refused.close())
   const warnings: string[] = []
   refused.on('warning', ({ code }) => warnings.push(code))
   await refused.join(lan.address)
-  const admission = async (node: HearsayNode): Promise<CheckResult | undefined> =>
+  const admission = async (node: DataNode): Promise<CheckResult | undefined> =>
     diagnose(await gatherFindings(node)).find(({ check }) => check === 'admission')
   await server.until('the doctor reports the refusal', async () => (await admission(refused))?.verdict === 'failed')
   context.expect([refused.diagnosis.refusedBy, warnings.includes('ERR_JOIN_REFUSED')]).toEqual([['consul'], true])
@@ -145,7 +145,7 @@ it.concurrent('a node that names its datacenter joins only Consul agents of that
   const { server, lan } = await startConsul(requirePeer('consul', context), undefined)
   await using _ = server
   const join = async (datacenter: string): Promise<string | undefined> => {
-    const node = await createNode({ name: datacenter, bind: '127.0.0.1:0', plugins: [catalog({ datacenter })] })
+    const node = await createDataNode({ name: datacenter, bind: '127.0.0.1:0', plugins: [catalog({ datacenter })] })
     context.onTestFinished(() => node.close())
     return (await node.join(lan.address)).failed[0]?.reason
   }

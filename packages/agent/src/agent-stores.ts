@@ -1,12 +1,5 @@
 import { tmpdir } from 'node:os'
-import {
-  type Codec,
-  HearsayError,
-  type HearsayNode,
-  type OpenStoreOptions,
-  type ReplicatedStore,
-  type StoreInfo,
-} from 'hearsay'
+import { type Codec, HearsayError, type OpenStoreOptions, type ReplicatedStore, type StoreInfo } from 'hearsay'
 import { nearest } from 'hearsay-common'
 import { resolveCodec } from 'hearsay/internal'
 import { RequestError } from './http/request-error.ts'
@@ -19,6 +12,7 @@ import {
   storeFolder,
 } from './store-folders.ts'
 import { invitationsOf } from './store-invitations.ts'
+import type { AgentNode } from './options.ts'
 
 /** Options for a store that the agent opens. The store is persistent if the agent has a `dataDir`. */
 export type AgentStoreOptions = Omit<OpenStoreOptions, 'durable' | 'signal'>
@@ -50,7 +44,7 @@ interface Slot {
  * store can find its peers, so a request opens any name. That store is provisional until it has a record.
  */
 export class AgentStores {
-  readonly #node: HearsayNode
+  readonly #node: AgentNode
   readonly #dataDir: string | undefined
   readonly #settings: ReadonlyMap<string, AgentStoreOptions>
   readonly #opened = new Map<string, Slot>()
@@ -58,7 +52,7 @@ export class AgentStores {
   readonly #synced = new WeakSet<ReplicatedStore>()
 
   /** @param dataDir - The directory for persistent stores, or undefined to keep them in memory. */
-  constructor(node: HearsayNode, dataDir: string | undefined, stores: Readonly<Record<string, AgentStoreOptions>>) {
+  constructor(node: AgentNode, dataDir: string | undefined, stores: Readonly<Record<string, AgentStoreOptions>>) {
     this.#node = node
     this.#dataDir = dataDir
     this.#settings = new Map(Object.entries(stores))

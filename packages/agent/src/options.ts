@@ -1,5 +1,5 @@
 import type { HearsayNode, NodeOptions } from 'hearsay'
-import { type AnyPlugin, catalog, type CatalogOptions, federation } from 'hearsay/plugins'
+import { type AnyPlugin, catalog, type CatalogOptions, crdt, federation, payloads, store } from 'hearsay/plugins'
 import type { AgentStoreOptions } from './agent-stores.ts'
 import type { AclOptions } from './consul/acl.ts'
 import type { DnsOptions } from './dns/dns-options.ts'
@@ -13,9 +13,9 @@ import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
 import type { StrongStoreOptions } from './strong/options.ts'
 import type { ServiceOptions } from './services/api.ts'
 
-type AgentPlugins = readonly [ReturnType<typeof catalog>, ReturnType<typeof federation>]
+type AgentPlugins = readonly ReturnType<typeof store | typeof crdt | typeof payloads | typeof catalog | typeof federation>[]
 
-/** The node of an agent. It has the `catalog` and `federation` plugins besides the default ones. */
+/** The node of an agent. It has the `store`, `crdt`, `payloads`, `catalog` and `federation` plugins besides the default ones. */
 export type AgentNode = HearsayNode<AgentPlugins>
 
 /** The result of reloading the configuration: the keys of the settings that changed. */
@@ -157,10 +157,12 @@ export function toNodeOptions(
     reload: _reload,
     ...nodeOptions
   } = options
+  const { dialect = 'serf', broadcasts = dialect === 'serf' } = options
+  const data = [...(broadcasts === false ? [] : [crdt()]), store(), payloads()]
   const discovery = [
     catalog({ datacenter, restartGraceMs, bootId: bootId() }),
     federation({ wan, expireAfterMs: federationOptions?.expireAfterMs }),
   ]
-  const plugins = [...discovery, ...more, ...kubernetesPlugins(kubernetes), ...ownPlugins] as unknown as AgentPlugins
+  const plugins = [...data, ...discovery, ...more, ...kubernetesPlugins(kubernetes), ...ownPlugins] as unknown as AgentPlugins
   return { ...nodeOptions, plugins, insecure: insecureGossip, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
 }

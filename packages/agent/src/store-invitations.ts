@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
-import type { HearsayNode } from 'hearsay'
 import { sampleItems } from 'hearsay-common'
 import { type Plugin, type PluginContext, rpc } from 'hearsay/plugins'
+import type { AgentNode } from './options.ts'
 
 const METHOD = 'hearsay.agent.open-store'
 const TAKE_METHOD = 'hearsay.agent.take-store'
@@ -86,7 +86,7 @@ export class StoreInvitations {
 
   /** Returns the members that are known to have the store open. */
   peers(store: string): readonly string[] {
-    return (this.#node as HearsayNode).stores().find(({ name }) => name === store)?.peers ?? []
+    return (this.#node as AgentNode).stores().find(({ name }) => name === store)?.peers ?? []
   }
 
   #send(store: string, members: readonly string[]): Promise<boolean> {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { ACCRUAL_DEFAULTS, LwwMap, type NodeOptions, PROFILES, SERF_DEFAULTS } from '../../hearsay/src/index.ts'
-import { virtualNetwork } from '../../hearsay/src/testing/index.ts'
 import { createNode } from '../../hearsay/src/platform/create-node.ts'
 import { checkOptions } from '../../hearsay/src/platform/options.ts'
 import { DEFAULT_PLUGIN_OPTION_TYPES } from '../../hearsay/src/plugins/default-plugins.ts'
 import { RETENTION_DEFAULTS } from '../../hearsay/src/features/topics/protocol/options.ts'
 import { BASE_OPTION_TYPES } from '../../hearsay/src/node/settings.ts'
+import { dataNetwork } from '../../../test/support/data-node.ts'
 
 /** Passes a value that only untyped code could pass. */
 const untyped = (value: unknown): never => value as never
@@ -30,7 +30,7 @@ describe('an option that is undefined', () => {
     }
     for (const options of [unset(types), nested]) {
       expect(settingsOf(options)).toEqual(settingsOf({}))
-      await (await virtualNetwork().createNode(options)).close()
+      await (await dataNetwork().createNode(options)).close()
     }
   })
 })
@@ -48,7 +48,7 @@ describe('arguments from untyped code', () => {
   })
 
   it('are rejected by topics and stores, before anything changes', async () => {
-    const node = await virtualNetwork().createNode()
+    const node = await dataNetwork().createNode()
     expect(() => node.topic('orders', untyped({ overflw: 'block' }))).toThrow('did you mean "overflow"')
     await expect(node.store('a', untyped({ durable: true }))).rejects.toMatchObject(badOption('path of a folder'))
     const store = await node.store('a')
@@ -59,7 +59,7 @@ describe('arguments from untyped code', () => {
   })
 
   it('explain a CRDT class that comes from a second copy of the library', async () => {
-    const node = await virtualNetwork().createNode()
+    const node = await dataNetwork().createNode()
     node.crdt('flags', LwwMap)
     expect(() => node.crdt('flags', class extends LwwMap {})).toThrow('either import or require')
   })

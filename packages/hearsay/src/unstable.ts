@@ -24,11 +24,11 @@ export {
   type Level,
 } from './membership/detection/phi/heartbeats/options.ts'
 export { HEARTBEAT_PROTOCOL } from './membership/detection/phi/heartbeats/protocol.ts'
-export { Bulk, type BulkCounters } from './features/payloads/protocol/payload-exchange.ts'
-export type { BulkDoneEvent, BulkEvent, BulkFoundEvent } from './features/payloads/protocol/events.ts'
-export { BULK_TAGS, type BulkMessage } from './features/payloads/protocol/messages.ts'
-export { BULK_DEFAULTS, bulkOptions, type BulkOptions } from './features/payloads/protocol/options.ts'
-export { BULK_PROTOCOL } from './features/payloads/protocol/protocol.ts'
+export { PayloadExchange, type TransferCounters } from './features/payloads/protocol/payload-exchange.ts'
+export type { PayloadDoneEvent, PayloadsEvent, PayloadFoundEvent } from './features/payloads/protocol/events.ts'
+export { PAYLOADS_TAGS, type PayloadsMessage } from './features/payloads/protocol/messages.ts'
+export { TRANSFER_DEFAULTS, transferOptions, type TransferOptions } from './features/payloads/protocol/options.ts'
+export { PAYLOADS_PROTOCOL } from './features/payloads/protocol/protocol.ts'
 export type { GossipChannel } from './replication/overlay/protocol/plumtree/checked-channel.ts'
 export { checkedChannel } from './replication/overlay/protocol/plumtree/checked-channel.ts'
 export type { ResumedEvent } from './features/topics/protocol/flow-control/events.ts'
@@ -176,8 +176,8 @@ export { StoreMultiplexer } from './features/store/protocol/store-multiplexer.ts
 export { CrdtReplicator } from './features/crdt/protocol/crdt-replicator.ts'
 export type { CrdtReplicatorPorts } from './features/crdt/protocol/ports.ts'
 export type { CrdtReplicatorEvent } from './features/crdt/protocol/events.ts'
-export { type CrdtReplicatorMessage, VALUES_TAGS } from './features/crdt/protocol/messages.ts'
-export { VALUES_PROTOCOL } from './features/crdt/protocol/protocol.ts'
+export { type CrdtReplicatorMessage, CRDT_TAGS } from './features/crdt/protocol/messages.ts'
+export { CRDT_PROTOCOL } from './features/crdt/protocol/protocol.ts'
 
 // Sharding
 export { RING_PROTOCOL } from './features/ring/protocol/protocol.ts'

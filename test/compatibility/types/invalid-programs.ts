@@ -38,6 +38,7 @@ export const INVALID_LINES: readonly string[] = [
   "virtualNetwork({ latency: 'slow' })",
   'const disposable: Disposable = node',
   "const { joined } = node.join('a')",
+  "(await createNode()).store('inventory')",
   "node.crdt('stock', Date)",
   "await node.store('inventory', { policy: 'panic' })",
   "await (await node.store('inventory')).set('apples', { stock: 3 })",
@@ -72,8 +73,9 @@ export const VALID_LINES: readonly string[] = [
 export const PRELUDE: readonly string[] = [
   "import { BoundedCounter, createNode, GCounter, HearsayError, type HearsayErrorCode } from 'hearsay'",
   "import { rumor } from 'hearsay-extras'",
+  "import { crdt, payloads, store } from 'hearsay/plugins'",
   "import { virtualNetwork } from 'hearsay/testing'",
-  'const node = await createNode()',
+  'const node = await createNode({ plugins: [crdt(), payloads(), store()] })',
   'const net = virtualNetwork()',
   'void [BoundedCounter, GCounter, HearsayError, net, rumor]',
 ]

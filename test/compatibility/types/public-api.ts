@@ -36,6 +36,7 @@ import {
   type EscrowResult,
 } from '../../../packages/hearsay/src/index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import type { DataNode } from '../../support/data-node.ts'
 
 // This file is only compiled. It passes if it has no type errors.
 
@@ -61,7 +62,7 @@ same<ReturnType<HearsayNode['rtt']>, number | undefined>(true)
 same<EventOf<'suspect'>['from'], string>(true)
 same<EventOf<'event'>['event'], UserEventDelivery>(true)
 same<EventOf<'gap'>['missed'], number>(true)
-same<ReturnType<typeof virtualNetwork>, VirtualNetwork>(true)
+same<ReturnType<typeof virtualNetwork<[]>>, VirtualNetwork>(true)
 const virtualNode = (net: VirtualNetwork) => net.createNode()
 same<ReturnType<typeof virtualNode>, Promise<HearsayNode>>(true)
 same<
@@ -129,8 +130,8 @@ export function methods(node: HearsayNode): void {
   const stats = node.stats()
   same<typeof stats, NodeStats>(true)
   same<ReturnType<HearsayNode['trace']>, Promise<MessageTrace>>(true)
-  same<ReturnType<HearsayNode['share']>, Promise<SharedPayload>>(true)
-  same<ReturnType<HearsayNode['fetch']>, Promise<SharedPayload>>(true)
+  same<ReturnType<DataNode['share']>, Promise<SharedPayload>>(true)
+  same<ReturnType<DataNode['fetch']>, Promise<SharedPayload>>(true)
   same<ReturnType<HearsayNode['aggregate']>, Gauge>(true)
   same<ReturnType<HearsayNode['aggregates']>, ReadonlyMap<string, Aggregate>>(true)
   same<HearsayNode['partition'], Partition | undefined>(true)
@@ -142,7 +143,7 @@ export function methods(node: HearsayNode): void {
 }
 
 /** A CRDT handle has the type of its class. */
-export async function values(node: HearsayNode): Promise<void> {
+export async function values(node: DataNode): Promise<void> {
   using stock = node.crdt('stock', BoundedCounter)
   same<typeof stock, ReplicatedValue<BoundedCounter>>(true)
   same<typeof stock.value.take, (amount?: number) => EscrowResult>(true)
@@ -155,7 +156,7 @@ export async function values(node: HearsayNode): Promise<void> {
 }
 
 /** A store accepts and returns both text and bytes. */
-export async function stores(node: HearsayNode): Promise<void> {
+export async function stores(node: DataNode): Promise<void> {
   const options: OpenStoreOptions = { policy: 'read-only-minority', conflicts: { 'carts/': 'all' }, periodMs: 500 }
   await using store = await node.store('inventory', options)
   same<typeof store, ReplicatedStore>(true)
@@ -164,7 +165,7 @@ export async function stores(node: HearsayNode): Promise<void> {
   same<StoredEntry['value'], Uint8Array>(true)
   same<Parameters<typeof store.set>[1], string | Uint8Array>(true)
   for await (const change of store.watch('stock/', { since: store.version })) same<typeof change, StoredChange>(true)
-  same<ReturnType<HearsayNode['stores']>, readonly StoreInfo[]>(true)
+  same<ReturnType<DataNode['stores']>, readonly StoreInfo[]>(true)
   same<ReturnType<typeof store.compare>, Promise<StoreDifference>>(true)
   const session: StoreSession = node.isClosed ? store.session() : store.session('token')
   await session.ready({ signal: AbortSignal.timeout(1000) })

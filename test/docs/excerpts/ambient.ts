@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import type { Env, LayerFactory, PeerId, Simulation, TraceMode } from 'hearsay/unstable'
-import { extras, hearsay, loadAgent, reconcile, testing, unstable } from './library.ts'
+import { extras, hearsay, loadAgent, plugins, reconcile, testing, unstable } from './library.ts'
 
 /** Lets time pass while an example waits, and makes the other members produce what its loops wait for. */
 type Step = () => Promise<unknown>
@@ -81,7 +81,7 @@ async function defineStrictNode(): Promise<void> {
 
 /** The examples of the virtual network advance its time themselves. */
 async function defineNetwork(source: string): Promise<void> {
-  const net = testing.virtualNetwork({ strict: source.includes('net.identity') })
+  const net = testing.virtualNetwork({ strict: source.includes('net.identity'), plugins: [plugins.store()] })
   const names = ['a', 'b', 'c'].filter((name) => !source.includes(`const ${name} = `))
   const nodes = await net.createCluster(names.length, (i) => ({ name: names[i] }))
   await net.advance(5000)
@@ -91,7 +91,7 @@ async function defineNetwork(source: string): Promise<void> {
 
 async function defineCluster(source: string): Promise<Step> {
   const { clock, endpointState, gossipsub, mailbox, relay, rumor } = extras
-  const net = testing.virtualNetwork({ strict: source.includes('OPERATOR_KEY') })
+  const net = testing.virtualNetwork({ strict: source.includes('OPERATOR_KEY'), plugins: [plugins.crdt(), plugins.payloads(), plugins.store()] })
   process.env['OPERATOR_KEY'] = net.operator.privateKey
   const names = ['web-1', 'db-1', 'web-2', 'web-3']
   const nodes = await net.createCluster(names.length, (i) => ({

@@ -6,7 +6,7 @@ import { extras, hearsay, http, plugins } from './library.ts'
 
 /** A node with the plugins that an excerpt may assume. */
 export type FullNode = HearsayNode<
-  ReturnType<(typeof plugins & typeof extras)['cache' | 'catalog' | 'mailbox' | 'ring' | 'singleton']>[]
+  ReturnType<(typeof plugins & typeof extras)['cache' | 'catalog' | 'crdt' | 'mailbox' | 'payloads' | 'ring' | 'singleton' | 'store']>[]
 >
 
 /** The `node` that an excerpt assumes, and the other member of its cluster. */
@@ -51,14 +51,14 @@ export async function defineGlobals(source: string): Promise<Cluster | undefined
 }
 
 async function startNode(name: string, join: string[]): Promise<FullNode> {
-  const { cache, catalog, mailbox, ring, singleton } = { ...plugins, ...extras }
+  const { cache, catalog, crdt, mailbox, payloads, ring, singleton, store } = { ...plugins, ...extras }
   const node = await hearsay.createNode({
     name,
     bind: '127.0.0.1:0',
     join,
     tags: { http: '8080', role: 'game' },
     aggregation: { periodMs: 50, cycles: 12 },
-    plugins: [cache(), catalog(), mailbox(), ring(), singleton()],
+    plugins: [cache(), catalog(), crdt(), mailbox(), payloads(), ring(), singleton(), store()],
   })
   node.on('warning', (warning) => {
     console.error(name, warning)

@@ -1,5 +1,4 @@
 // A client for the check `chaos`. It runs all workloads on one node, and takes commands as signals.
-import { createNode } from '../../../packages/hearsay/src/index.ts'
 import { ShardingClient } from '../../features/ring/client.ts'
 import { shardingPlugins } from '../../features/ring/workload.ts'
 import { entryWriter } from '../../support/history-file.ts'
@@ -8,6 +7,7 @@ import { historyWriter } from './history.ts'
 import type { StateObservation } from './state-history.ts'
 import { StateWorkload } from './state-workload.ts'
 import { TopicWorkload } from './topic-workload.ts'
+import { createDataNode } from '../../support/data-node.ts'
 
 const DAY_MS = 86_400_000
 /** Long enough for any handover on an overloaded machine. */
@@ -26,7 +26,7 @@ Date.now = () => trueNow() + clockErrorMs
 // A fixed key is safe here: the namespaces are isolated.
 const key = new Uint8Array(32).fill(1)
 const { name, seeds, strict } = plan
-const node = await createNode({ name, bind: '0.0.0.0', join: seeds, key, strict, plugins: shardingPlugins() })
+const node = await createDataNode({ name, bind: '0.0.0.0', join: seeds, key, strict, plugins: shardingPlugins() })
 node.on('warning', ({ code, message }) => print(`warning: ${code} ${message}`))
 node.on('fail', (member) => print(`failed: ${member.name}`))
 node.on('quarantine', (member) => print(`warning: QUARANTINE ${JSON.stringify(member)}`))

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
-import { type HearsayNode, LwwMap, OrSet, type ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
+import { LwwMap, OrSet, type ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
 import type { Collection, KeyWrite } from './state-history.ts'
+import type { DataNode } from '../../support/data-node.ts'
 
 const MAX_STORE_VALUE_BYTES = 100_000
 const MAX_CRDT_BYTES = 8 * 1024 * 1024
@@ -38,7 +39,7 @@ function idOf(value: string): string {
 }
 
 /** Opens the collections, the durable ones in the folder `disk`. */
-export async function openCollections(node: HearsayNode, disk: string, tombstoneMs?: number): Promise<Collections> {
+export async function openCollections(node: DataNode, disk: string, tombstoneMs?: number): Promise<Collections> {
   const options = { tombstoneMs, maxValueBytes: MAX_STORE_VALUE_BYTES }
   return {
     sessions: storeCollection(await node.store('sessions', options)),
@@ -75,7 +76,7 @@ function storeCollection(store: ReplicatedStore): KeyedCollection {
 }
 
 /** An element is its own key and value. */
-function openSet(node: HearsayNode): KeyedCollection {
+function openSet(node: DataNode): KeyedCollection {
   const handle = node.crdt('tags', OrSet)
   const set = handle.value
   return {
@@ -91,7 +92,7 @@ function openSet(node: HearsayNode): KeyedCollection {
   }
 }
 
-async function openMap(node: HearsayNode, durable: string): Promise<KeyedCollection> {
+async function openMap(node: DataNode, durable: string): Promise<KeyedCollection> {
   const handle = await node.crdt('prices', LwwMap, { durable })
   const map = handle.value
   return {

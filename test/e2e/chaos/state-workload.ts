@@ -2,7 +2,7 @@ import { createHash, randomBytes, randomInt } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { GCounter, type HearsayNode, OrSet, PnCounter, Stock } from '../../../packages/hearsay/src/index.ts'
+import { GCounter, OrSet, PnCounter, Stock } from '../../../packages/hearsay/src/index.ts'
 import { type Collections, openCollections } from './collections.ts'
 import { pace } from './pace.ts'
 import {
@@ -14,6 +14,7 @@ import {
   type StateObservation,
   type StockName,
 } from './state-history.ts'
+import type { DataNode } from '../../support/data-node.ts'
 
 /** The dependencies of a client's state. */
 export interface StatePlan {
@@ -36,7 +37,7 @@ const PAYLOAD_BYTES = 200_000
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex')
 
-function openValues(node: HearsayNode) {
+function openValues(node: DataNode) {
   return {
     visits: node.crdt('visits', GCounter),
     balance: node.crdt('balance', PnCounter),
@@ -48,12 +49,12 @@ function openValues(node: HearsayNode) {
 
 /** Uses every kind of replicated state through the public API, and records what it does and sees. */
 export class StateWorkload {
-  readonly #node: HearsayNode
+  readonly #node: DataNode
   readonly #plan: StatePlan
   readonly #record: (observation: StateObservation) => void
   readonly #collections: Collections
   readonly #values: ReturnType<typeof openValues>
-  readonly #gauge: ReturnType<HearsayNode['aggregate']>
+  readonly #gauge: ReturnType<DataNode['aggregate']>
   readonly #pending = new Set<Promise<void>>()
   readonly #fetches = new Map<string, Promise<unknown>>()
   readonly #keys = new Map<Collection, readonly string[]>()
@@ -61,7 +62,7 @@ export class StateWorkload {
   #isStopped = false
 
   private constructor(
-    node: HearsayNode,
+    node: DataNode,
     plan: StatePlan,
     record: (observation: StateObservation) => void,
     collections: Collections,
@@ -75,7 +76,7 @@ export class StateWorkload {
   }
 
   static async open(
-    node: HearsayNode,
+    node: DataNode,
     plan: StatePlan,
     record: (observation: StateObservation) => void,
   ): Promise<StateWorkload> {
@@ -135,7 +136,7 @@ export class StateWorkload {
   }
 
   /** Leaves right after a last round of writes. */
-  async leave(timeoutMs: number): ReturnType<HearsayNode['leave']> {
+  async leave(timeoutMs: number): ReturnType<DataNode['leave']> {
     this.#isStopped = true
     await this.#discardQuarantines()
     this.#step()

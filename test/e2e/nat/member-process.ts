@@ -1,7 +1,8 @@
 // A member for the check `nat`. It uses each feature with every other member, and prints what has worked.
 import { join } from 'node:path'
-import { createNode, LwwMap } from '../../../packages/hearsay/src/index.ts'
+import { LwwMap } from '../../../packages/hearsay/src/index.ts'
 import { waitUntil } from '../../support/wait-until.ts'
+import { createDataNode } from '../../support/data-node.ts'
 
 /** The argument of this process, as JSON. */
 export interface MemberPlan {
@@ -27,7 +28,7 @@ async function confirm(feature: string, worksWith: (other: string) => boolean): 
   print(`works: ${feature}`)
 }
 
-const node = await createNode({ name, bind, advertise, key, join: seed === advertise ? [] : seed })
+const node = await createDataNode({ name, bind, advertise, key, join: seed === advertise ? [] : seed })
 node.on('fail', (member) => print(`failed: ${member.name}`))
 node.on('warning', ({ code, message }) => print(`warning: ${code} ${message}`))
 node.handle('echo', (payload, { from }) => Buffer.concat([Buffer.from(from), payload]))
@@ -37,7 +38,7 @@ const publishers = new Set<string>()
 topic.on('message', ({ from }) => publishers.add(from))
 const flags = node.crdt('flags', LwwMap)
 flags.value.set(name, true)
-const store = await node.store('blob-ids')
+const store = await node.store('payload-ids')
 await store.set(name, (await node.share(payloadOf(name))).id)
 
 await confirm('membership', (other) => node.member(other)?.address === others[other])
@@ -49,7 +50,7 @@ await confirm('stores', (other) => store.get(other) !== undefined)
 
 // A fetch verifies the content against its id.
 for (const other of names) await node.fetch(store.get(other)?.text ?? '', join(folder, `${name}-from-${other}`))
-print('works: blobs')
+print('works: payloads')
 
 const echo = Buffer.concat([Buffer.from(name), payloadOf(name)])
 const replies = await Promise.all(names.map((other) => node.request(other, 'echo', payloadOf(name))))

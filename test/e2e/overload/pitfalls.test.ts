@@ -8,11 +8,10 @@ import { SWIM_TAGS } from '../../../packages/hearsay/src/membership/swim/message
 import { SERF_VERSIONS } from '../../../packages/hearsay/src/membership/swim/versions.ts'
 import type { PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
 import { catalog } from '../../../packages/hearsay/src/plugins/index.ts'
-import type { HearsayNode } from '../../../packages/hearsay/src/plugins/plan-node.ts'
-import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import { dataNetwork, type DataNode } from '../../support/data-node.ts'
 
 const PLUGINS = [catalog(), endpointState()] as const
-type Node = HearsayNode<typeof PLUGINS>
+type Node = DataNode<typeof PLUGINS>
 type Writer = (node: Node) => Promise<(value: string) => unknown> | ((value: string) => unknown)
 
 /** Returns the bytes per second of three nodes before, during and after a loop in which each writes 100 times a second. */
@@ -20,7 +19,7 @@ async function traffic(
   open: Writer,
   valueAt: (i: number) => string,
 ): Promise<Record<'idle' | 'loop' | 'after', number>> {
-  const net = virtualNetwork({ seed: 1 })
+  const net = dataNetwork({ seed: 1 })
   const nodes: Node[] = []
   for (const name of 'abc') nodes.push(await net.createNode({ name, join: nodes[0]?.address, plugins: PLUGINS }))
   const writers = await net.settle(Promise.all(nodes.map(async (node) => open(node))))
@@ -73,8 +72,8 @@ describe("every node's retry loop writes shared state", () => {
   })
 
   it('an equal write still wins over a concurrent one, and still sets or removes a TTL', async () => {
-    const net = virtualNetwork({ seed: 1 })
-    const [a, b] = (await net.createCluster(2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork({ seed: 1 })
+    const [a, b] = (await net.createCluster(2)) as [DataNode, DataNode]
     const [here, there] = await net.settle(Promise.all([a.store('s'), b.store('s')]))
     const [map, otherMap] = [a.crdt('m', LwwMap), b.crdt('m', LwwMap)]
     const set = async (key: string, options = {}): Promise<void> => net.settle(here.set(key, '1', options))
@@ -100,7 +99,7 @@ describe("every node's retry loop writes shared state", () => {
 })
 
 it('keeps the gossip queues within their limits, and keeps probing, while 20,000 members come and go', async () => {
-  const net = virtualNetwork({ seed: 1 })
+  const net = dataNetwork({ seed: 1 })
   let context!: PluginContext
   const spy = { name: 'spy', setup: (own: PluginContext) => ((context = own), {}) }
   const node = await net.createNode({ name: 'a', plugins: [spy] })

@@ -15,8 +15,9 @@ async function startNode(root: string, name: string, seeds: string[], running: S
   const load = (file: string): Promise<unknown> =>
     import(pathToFileURL(join(root, 'packages/hearsay/dist/esm', file)).href)
   const { createNode, PnCounter } = (await load('index.js')) as typeof Library
-  const { ring, singleton } = (await load('plugins.js')) as typeof Plugins
-  const node = await createNode({ name, bind: '127.0.0.1:0', join: seeds, plugins: [ring(), singleton()] })
+  const { crdt, ring, singleton, store } = (await load('plugins.js')) as typeof Plugins
+  const data = root === PROJECT ? [crdt(), store()] : [] // in version 0.2.0, every node has them
+  const node = await createNode({ name, bind: '127.0.0.1:0', join: seeds, plugins: [...data, ring(), singleton()] })
   node.on('warning', () => {})
   node.singleton('job', async ({ signal }) => {
     running.add(name)
@@ -53,7 +54,7 @@ export async function checkMixedNodes(previous: string, report: Report): Promise
   for (const [what, protocol, outcome = ''] of [
     ['ring.ready()', 'ring', ready],
     ['ring.request()', 'ring', request],
-    ['counter.ready()', 'values', counted],
+    ['counter.ready()', 'crdt', counted],
   ] as const) {
     if (mismatched.includes(protocol))
       report.expect(/another version.*\bold\b/.test(outcome), `${what} beside the previous version: ${outcome}`)

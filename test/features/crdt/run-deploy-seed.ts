@@ -3,10 +3,10 @@ import type { ReplicaContext } from '../../../packages/hearsay/src/features/crdt
 import type { EscrowLedger } from '../../../packages/hearsay/src/features/crdt/protocol/types/escrow-ledger.ts'
 import { stoppedReplicas } from '../../../packages/hearsay/src/features/crdt/protocol/types/escrow-stranded.ts'
 import type { Escrow } from '../../../packages/hearsay/src/features/crdt/protocol/types/escrow.ts'
-import type { HearsayNode, ReplicatedValue } from '../../../packages/hearsay/src/index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import type { ReplicatedValue } from '../../../packages/hearsay/src/index.ts'
 import type { RunOutcome } from '../../support/seed.ts'
 import type { SaleType } from './run-sale-seed.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../support/data-node.ts'
 
 /** The outcome of a sale during a series of deploys. */
 export interface DeployOutcome extends RunOutcome {
@@ -23,7 +23,7 @@ export interface DeployPlan {
 }
 
 interface Shop {
-  readonly node: HearsayNode
+  readonly node: DataNode
   handle: ReplicatedValue<Escrow>
 }
 
@@ -49,7 +49,7 @@ export async function runDeploySeed(seed: number, type: SaleType, plan: DeployPl
 }
 
 class Deploys {
-  readonly net: VirtualNetwork
+  readonly net: DataNetwork
   readonly unconfirmed: string[] = []
   oversold: string | undefined
   added = 0
@@ -67,7 +67,7 @@ class Deploys {
     this.#type = type
     this.#rng = new Rng(deriveSeed(seed, 0xde91))
     const latency = { kind: 'uniform', minMs: 0.2, maxMs: this.#pick([1, 10, 80]) } as const
-    this.net = virtualNetwork({ seed, latency, loss: this.#pick([0, 0, 0.02]) })
+    this.net = dataNetwork({ seed, latency, loss: this.#pick([0, 0, 0.02]) })
   }
 
   /** Describes what a remaining replica still counts after the sale, if anything. */
@@ -183,7 +183,7 @@ class Deploys {
     return { node, handle: this.#openValue(node) }
   }
 
-  #openValue(node: HearsayNode): ReplicatedValue<Escrow> {
+  #openValue(node: DataNode): ReplicatedValue<Escrow> {
     const handle = node.crdt('tickets', this.#type)
     this.#everyValue.push(handle.value)
     return handle

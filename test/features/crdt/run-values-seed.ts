@@ -1,11 +1,11 @@
 import { randomFloat, randomInt } from 'hearsay-common'
-import { VALUES_TAGS } from '../../../packages/hearsay/src/features/crdt/protocol/messages.ts'
+import { CRDT_TAGS } from '../../../packages/hearsay/src/features/crdt/protocol/messages.ts'
 import { BoundedCounter } from '../../../packages/hearsay/src/features/crdt/protocol/types/bounded-counter.ts'
 import { LwwMap } from '../../../packages/hearsay/src/features/crdt/protocol/types/lww-map.ts'
 import { OrSet } from '../../../packages/hearsay/src/features/crdt/protocol/types/or-set.ts'
 import type { CrdtReplica } from '../../../packages/hearsay/src/features/crdt/protocol/types/replica.ts'
 import { applySchedule, type LayerFactory, type Simulation } from '../../../packages/hearsay/src/sim/index.ts'
-import { VALUES_PROTOCOL } from '../../../packages/hearsay/src/unstable.ts'
+import { CRDT_PROTOCOL } from '../../../packages/hearsay/src/unstable.ts'
 import { type Plan, planOf, SETTLE_MS } from '../../support/fault-plan.ts'
 import { endFaults } from '../../support/heal.ts'
 import type { RunOutcome } from '../../support/seed.ts'
@@ -113,7 +113,7 @@ class Shop {
   }
 
   get #syncMessages(): number {
-    return this.sim.counters.sent(VALUES_PROTOCOL, VALUES_TAGS.summary)
+    return this.sim.counters.sent(CRDT_PROTOCOL, CRDT_TAGS.summary)
   }
 
   get #live(): Replicas[] {

@@ -3,7 +3,7 @@ import {
   HYPARVIEW_PROTOCOL,
   PLUMTREE_PROTOCOL,
   RENDEZVOUS_PROTOCOL,
-  VALUES_PROTOCOL,
+  CRDT_PROTOCOL,
 } from '../../../packages/hearsay/src/unstable.ts'
 import { HyParView } from '../../../packages/hearsay/src/replication/overlay/protocol/hyparview/hyparview.ts'
 import { Participants } from '../../../packages/hearsay/src/replication/overlay/protocol/participants.ts'
@@ -33,6 +33,6 @@ export function valuesCluster<L>(
     const rendezvous = stack.mount(RENDEZVOUS_PROTOCOL, (own) => new Rendezvous(own, nodeName(env.self), members))
     const clock = new HybridClock(() => sim.now, { node: env.random() })
     const ports = { broadcasts, rendezvous, members }
-    return open(stack.mount(VALUES_PROTOCOL, (own) => new CrdtReplicator(own, nodeName(env.self), clock, ports)))
+    return open(stack.mount(CRDT_PROTOCOL, (own) => new CrdtReplicator(own, nodeName(env.self), clock, ports)))
   }).start()
 }

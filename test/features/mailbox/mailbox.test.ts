@@ -1,14 +1,14 @@
-import type { HearsayNode } from 'hearsay'
 import { Rng } from 'hearsay-common'
 import { type Mailbox, mailbox, type MailboxMessage, type MailboxOptions } from 'hearsay-extras'
-import { type VirtualNetworkOptions, virtualNetwork } from 'hearsay/testing'
+import type { VirtualNetworkOptions } from 'hearsay/testing'
 import { describe, expect, it } from 'vitest'
+import { dataNetwork, type DataNode } from '../../support/data-node.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 
 interface Server {
-  readonly node: HearsayNode<readonly [ReturnType<typeof mailbox>]>
+  readonly node: DataNode<readonly [ReturnType<typeof mailbox>]>
   readonly mail: Mailbox
 }
 
@@ -18,7 +18,7 @@ async function createCluster(
   network: VirtualNetworkOptions = {},
   offsets: number[] = [],
 ) {
-  const net = virtualNetwork({ seed: 1, ...network })
+  const net = dataNetwork({ seed: 1, ...network })
   const open = async (node: Server['node']): Promise<Server> => ({
     node,
     mail: await net.settle(node.mailbox('chat', { durable: '/mail', ...options })),

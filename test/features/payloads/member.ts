@@ -1,10 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode } from '../../../packages/hearsay/src/platform/create-node.ts'
-import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
 import type { PayloadProgress } from '../../../packages/hearsay/src/features/payloads/payload-api.ts'
 import type { TopicMessage } from '../../../packages/hearsay/src/features/topics/topic-api.ts'
 import { quantile } from '../../../packages/lab/src/experiments/measure.ts'
 import { waitUntil } from '../../support/wait-until.ts'
+import { createDataNode, type DataNode } from '../../support/data-node.ts'
 
 /** The role of one process in a large payload run. */
 export interface MemberPlan {
@@ -42,7 +41,7 @@ const BROADCAST_INTERVAL_MS = 200
 /** Runs a member until the process is killed. */
 export async function runMember(plan: MemberPlan): Promise<void> {
   const { name, address, join, members } = plan
-  const node = await createNode({ name, bind: address, ...(join !== undefined && { join }) })
+  const node = await createDataNode({ name, bind: address, ...(join !== undefined && { join }) })
   const announcedId = listen(node)
   await waitUntil(
     'all members are alive',
@@ -56,14 +55,14 @@ export async function runMember(plan: MemberPlan): Promise<void> {
 }
 
 /** Shares the payload, then broadcasts the current time periodically. */
-async function share(node: HearsayNode, source: string): Promise<void> {
+async function share(node: DataNode, source: string): Promise<void> {
   const { id } = await node.share(source)
   report({ type: 'shared', id })
   await node.broadcast(id)
   setInterval(() => void node.broadcast(String(Date.now())), BROADCAST_INTERVAL_MS)
 }
 
-async function fetch(node: HearsayNode, id: string, target: string, killsAtHalf: boolean): Promise<void> {
+async function fetch(node: DataNode, id: string, target: string, killsAtHalf: boolean): Promise<void> {
   const started = performance.now()
   let fetched = 0
   const onProgress = (progress: PayloadProgress): void => {
@@ -81,7 +80,7 @@ function killSelf(bytes: number): void {
 }
 
 /** Reports failures and broadcast latency. Resolves with the payload id once it is broadcast. */
-function listen(node: HearsayNode): Promise<string> {
+function listen(node: DataNode): Promise<string> {
   const failed: string[] = []
   node.on('fail', ({ name }) => report({ type: 'failed', names: (failed.push(name), failed) }))
   const delays: number[] = []

@@ -1,5 +1,5 @@
-import type { HearsayNode, OpenStoreOptions, ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import type { OpenStoreOptions, ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../support/data-node.ts'
 
 /** Options for {@link RegionCluster.start}. */
 export interface RegionClusterOptions {
@@ -13,8 +13,8 @@ const ZONES = 3
 
 /** Whole nodes in several regions, in virtual time, that all have one store open. */
 export class RegionCluster {
-  readonly net: VirtualNetwork = virtualNetwork({ regionLatencyMs: REGION_LATENCY_MS })
-  readonly nodes: HearsayNode[] = []
+  readonly net: DataNetwork = dataNetwork({ regionLatencyMs: REGION_LATENCY_MS })
+  readonly nodes: DataNode[] = []
   readonly stores: ReplicatedStore[] = []
   readonly #options: OpenStoreOptions
 

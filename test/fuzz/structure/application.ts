@@ -5,12 +5,14 @@ import * as hearsay from '../../../packages/hearsay/src/index.ts'
 import type { Plugin, PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
 import { catalog, crossValidation } from '../../../packages/hearsay/src/plugins/index.ts'
 import { eventually, settle, type World } from './world.ts'
+import { DATA_PLUGINS } from '../../support/data-node.ts'
 
 /** The cluster key, which the fuzzer holds. */
 export const KEY: Uint8Array = new Uint8Array(32).fill(5)
 
 const CONTEXT: Plugin<{ readonly context: PluginContext }> = { name: 'context', setup: (context) => ({ context }) }
 type Plugins = readonly [
+  ...typeof DATA_PLUGINS,
   ReturnType<typeof rumor>,
   ReturnType<typeof gossipsub>,
   ReturnType<typeof endpointState>,
@@ -45,6 +47,7 @@ export class Application {
 
   static async start(world: World, name: string, join: readonly string[]): Promise<Application> {
     const plugins = [
+      ...DATA_PLUGINS,
       rumor({ stop: 'no-end' }),
       gossipsub(),
       endpointState(),

@@ -9,10 +9,10 @@ import { GCounter } from '../../../packages/hearsay/src/features/crdt/protocol/t
 import { decodeChanges, encodeChanges } from '../../../packages/hearsay/src/features/crdt/protocol/changes.ts'
 import {
   type CrdtReplicatorMessage,
-  VALUES_TAGS,
+  CRDT_TAGS,
 } from '../../../packages/hearsay/src/features/crdt/protocol/messages.ts'
 import { encodePieces, type Piece, signPiece } from '../../../packages/hearsay/src/features/crdt/protocol/pieces.ts'
-import { VALUES_PROTOCOL } from '../../../packages/hearsay/src/features/crdt/protocol/protocol.ts'
+import { CRDT_PROTOCOL } from '../../../packages/hearsay/src/features/crdt/protocol/protocol.ts'
 
 /** A value under attack. */
 export interface Target {
@@ -40,15 +40,14 @@ export interface CrdtForger {
 export function crdtForger(): Plugin<CrdtForger> {
   return {
     name: 'crdt',
-    replacesDefault: true,
     setup(context) {
       const { trust: signatures, settings } = context
       const tree = mountTree(
         context,
-        { ...PLUMTREE_PROTOCOL, id: 13, name: 'values_tree', version: 2 },
+        { ...PLUMTREE_PROTOCOL, id: 13, name: 'crdt_tree', version: 2 },
         { rebuilds: 'once-used' },
       )
-      const { env, peers } = context.mount(VALUES_PROTOCOL, withoutValues).layer
+      const { env, peers } = context.mount(CRDT_PROTOCOL, withoutValues).layer
       const overheardCrdt: Uint8Array[] = []
       tree.on('delivered', ({ payload }) => {
         overheardCrdt.push(...(decodeChanges(payload) ?? []).map(({ delta }) => delta.slice()))
@@ -85,7 +84,7 @@ function withoutValues(env: Env<CrdtReplicatorMessage>, peers: Peers) {
     onTimer(): void {},
     onEvent(): void {},
     onMessage(from: PeerId, { tag, name, request }: CrdtReplicatorMessage): void {
-      if (tag !== VALUES_TAGS.notOpen) env.send(from, { tag: VALUES_TAGS.notOpen, name, request }, 'connection')
+      if (tag !== CRDT_TAGS.notOpen) env.send(from, { tag: CRDT_TAGS.notOpen, name, request }, 'connection')
     },
   }
 }
@@ -93,7 +92,7 @@ function withoutValues(env: Env<CrdtReplicatorMessage>, peers: Peers) {
 function deltaMessage(target: Target, node: string, bytes: Uint8Array): CrdtReplicatorMessage {
   const flags = { isSynced: false, canTakeOver: false, isDurable: false, hasDraft: false, isReply: true }
   return {
-    tag: VALUES_TAGS.delta,
+    tag: CRDT_TAGS.delta,
     ...target,
     ...flags,
     replica: `${node}/@x`,

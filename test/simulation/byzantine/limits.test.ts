@@ -10,28 +10,28 @@ import {
   INVALIDATION_PROTOCOL,
   INVALIDATION_TAGS,
 } from '../../../packages/hearsay/src/features/cache/protocol/messages.ts'
-import { VALUES_TAGS } from '../../../packages/hearsay/src/features/crdt/protocol/messages.ts'
-import { VALUES_PROTOCOL } from '../../../packages/hearsay/src/features/crdt/protocol/protocol.ts'
+import { CRDT_TAGS } from '../../../packages/hearsay/src/features/crdt/protocol/messages.ts'
+import { CRDT_PROTOCOL } from '../../../packages/hearsay/src/features/crdt/protocol/protocol.ts'
 import {
   PARTITION_TAGS,
   type PartitionMessage,
 } from '../../../packages/hearsay/src/features/partition/protocol/messages.ts'
 import { PARTITION_PROTOCOL } from '../../../packages/hearsay/src/features/partition/protocol/protocol.ts'
-import { GCounter, type HearsayNode } from '../../../packages/hearsay/src/index.ts'
+import { GCounter } from '../../../packages/hearsay/src/index.ts'
 import { SERF_TAGS } from '../../../packages/hearsay/src/membership/serf/messages.ts'
 import { Layers } from '../../../packages/hearsay/src/node/layers.ts'
 import type { AnyPlugin } from '../../../packages/hearsay/src/node/plugin.ts'
 import { type Cache, cache, catalog, embeddedStore, ring } from '../../../packages/hearsay/src/plugins/index.ts'
-import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import type { VirtualNodeOptions } from '../../../packages/hearsay/src/testing/virtual-network.ts'
 import { Router } from '../../../packages/hearsay/src/transport/router.ts'
 import { type Segment, TUNNEL_PROTOCOL, TUNNEL_TAGS } from '../../../packages/hearsay/src/transport/tunnel-protocol.ts'
 import { text } from '../../support/plugin-cluster.ts'
 import { liar } from './membership.ts'
+import { dataNetwork, type DataNode } from '../../support/data-node.ts'
 
-const instanceOf = ({ instance }: HearsayNode): number => Number.parseInt(instance, 16)
+const instanceOf = ({ instance }: DataNode): number => Number.parseInt(instance, 16)
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value)
-const refused = (node: HearsayNode): number => node.stats().dropped['ERR_WRONG_SENDER'] ?? 0
+const refused = (node: DataNode): number => node.stats().dropped['ERR_WRONG_SENDER'] ?? 0
 
 /** Starts the honest members a, b and so on, and mallory. Quarantine is off, so that only strict mode protects. */
 async function scene<const P extends readonly AnyPlugin[]>(
@@ -39,7 +39,7 @@ async function scene<const P extends readonly AnyPlugin[]>(
   options: VirtualNodeOptions = {},
   size = 3,
 ) {
-  const net = virtualNetwork({ strict: true })
+  const net = dataNetwork({ strict: true })
   const names = ['mallory', 'a', 'b', 'c', 'd'].slice(0, size)
   const nodes = await net.createCluster(size, (i) => ({
     ...options,
@@ -162,7 +162,7 @@ describe('cache invalidations', () => {
   })
 
   it('reach another region and pass a broken link without a member that could alter them', async () => {
-    const net = virtualNetwork({ strict: true })
+    const net = dataNetwork({ strict: true })
     const nodes = await net.createCluster(4, (i) => ({ region: i < 1 ? 'x' : 'y', plugins: [cache()] as const }))
     const caches = nodes.map((node) => node.cache('c'))
     await net.until(() => caches.every(({ isConfirmed }) => isConfirmed), 60_000, 100)
@@ -216,7 +216,7 @@ describe('a member', () => {
     const { net, a, b, forge } = await scene(() => [] as const)
     const [, { replica }] = [a.crdt('n', GCounter), b.crdt('n', GCounter)]
     const header = { name: 'n', kind: '', replica, isSynced: true, canTakeOver: true, isDurable: true, hasDraft: false }
-    forge(a, VALUES_PROTOCOL, { tag: VALUES_TAGS.status, ...header, request: 1, hasMerged: true, isEqual: true })
+    forge(a, CRDT_PROTOCOL, { tag: CRDT_TAGS.status, ...header, request: 1, hasMerged: true, isEqual: true })
     await net.advance(100)
     expect([refused(a), refused(b)]).toEqual([1, 0])
   })

@@ -7,18 +7,18 @@ import { catalog } from '../../../packages/hearsay/src/features/catalog/index.ts
 import { SWIM_TAGS } from '../../../packages/hearsay/src/membership/swim/messages.ts'
 import { CATALOG_TAGS } from '../../../packages/hearsay/src/features/catalog/protocol/protocol.ts'
 import { CounterTable } from '../../../packages/hearsay/src/features/crdt/protocol/types/counter-table.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { wrap } from '../whole-node/wrap.ts'
 import { crdtForger } from './crdt.ts'
 import { liar } from './membership.ts'
 import { catalogForger, storeForger } from './stores.ts'
+import { type DataNetwork, dataNetwork } from '../../support/data-node.ts'
 
 /** What one signature check costs, and the most checks that the event loop may wait for. */
 const VERIFY_MS = 1
 const MAX_PER_TURN = 40
 
 /** Returns a plugin that makes its node's signature checks take time, and counts them. */
-function metering(net: VirtualNetwork) {
+function metering(net: DataNetwork) {
   const checks = { total: 0, inTurn: 0, maxInTurn: 0 }
   const meter: Plugin = {
     name: 'meter',
@@ -37,7 +37,7 @@ function metering(net: VirtualNetwork) {
 }
 
 async function cluster() {
-  const net = virtualNetwork({ seed: 1, strict: true })
+  const net = dataNetwork({ seed: 1, strict: true })
   const { meter, checks } = metering(net)
   const other = await net.createNode({ name: 'other', plugins: [liar(), storeForger(), catalogForger()] })
   const victim = await net.createNode({ name: 'victim', join: 'other', plugins: [meter, catalog()] })
@@ -120,7 +120,7 @@ describe('a node with many signatures to check keeps its event loop turning', ()
   })
 
   it('while it joins a large cluster', async () => {
-    const net = virtualNetwork({ seed: 1, strict: true })
+    const net = dataNetwork({ seed: 1, strict: true })
     const [seed] = await net.createCluster(44)
     const { meter, checks } = metering(net)
     const victim = await net.createNode({ name: 'victim', plugins: [meter] })

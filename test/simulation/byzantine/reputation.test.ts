@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { accuseEveryone, falseNotices, POISON, publishPoison } from './reputation.ts'
-import { GCounter, type HearsayNode, type TopicGap } from '../../../packages/hearsay/src/index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import { GCounter, type TopicGap } from '../../../packages/hearsay/src/index.ts'
 import { cache, catalog, ring, singleton } from '../../../packages/hearsay/src/plugins/index.ts'
 import { cluster, codes, type Options, quarantinedAt, reject, type Three } from '../../support/quarantine.ts'
 import { topicAttacker, withText } from './topics.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../support/data-node.ts'
 
 /** Subscribes to a topic, and reports each message, as an application would. */
-function judge(node: HearsayNode): { values: string[]; gaps: TopicGap[] } {
+function judge(node: DataNode): { values: string[]; gaps: TopicGap[] } {
   const seen = { values: [] as string[], gaps: [] as TopicGap[] }
   const topic = node.topic('orders', { codec: 'text' })
   topic.on('gap', (gap) => seen.gaps.push(gap))
@@ -18,12 +18,12 @@ function judge(node: HearsayNode): { values: string[]; gaps: TopicGap[] } {
   return seen
 }
 
-const orders = (node: HearsayNode) => node.topic('orders', { codec: 'text' })
-const isSpotless = (node: HearsayNode): boolean =>
+const orders = (node: DataNode) => node.topic('orders', { codec: 'text' })
+const isSpotless = (node: DataNode): boolean =>
   Object.values(node.stats().reputation).every((count) => count === 0) && node.reputation.list().scores.length === 0
 
 describe('a member that behaves well, and then sends 5% invalid messages', () => {
-  async function attack(options: Options): Promise<{ victim: HearsayNode; delivered: number; gaps: TopicGap[] }> {
+  async function attack(options: Options): Promise<{ victim: DataNode; delivered: number; gaps: TopicGap[] }> {
     const { net, nodes } = await cluster(3, options)
     const { values, gaps } = judge(nodes[0])
     const topic = orders(nodes[1])
@@ -53,7 +53,7 @@ describe('a member that behaves well, and then sends 5% invalid messages', () =>
 describe('a member that forges invalid messages in the name of another', () => {
   /** Returns the members that the victim has quarantined after each of five bursts. */
   async function frame(strict: boolean): Promise<string[]> {
-    const net = virtualNetwork({ strict })
+    const net = dataNetwork({ strict })
     const nodes = await net.createCluster(3, (i) => ({ name: `n${i}`, plugins: [topicAttacker] as const }))
     const [victim, publisher, { topicAttack }] = nodes as Three<(typeof nodes)[number]>
     nodes.forEach(judge)
@@ -157,7 +157,7 @@ describe('a quarantine', () => {
   })
 
   it('keeps the quorum, the owners of keys, a singleton and cache invalidation', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const plugins = [ring(), singleton(), cache()] as const
     const nodes = await net.createCluster(3, (i) => ({ name: `n${i}`, partition: { expected: 3 }, plugins }))
     const rings = nodes.map((node) => node.ring('jobs'))
@@ -181,7 +181,7 @@ describe('a quarantine', () => {
   })
 
   it.each(['operator', 'proof'])('by %s separates all state, which converges after the release', async (cause) => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await net.createCluster(2, (i) => ({ name: `n${i}`, plugins: [catalog()] as const }))
     const stores = await net.settle(Promise.all(nodes.map((node) => node.store('config'))))
     const counters = nodes.map((node) => node.crdt('hits', GCounter).value)
@@ -267,7 +267,7 @@ describe('no member is blamed', () => {
 })
 
 describe('members are reunited without a restart', () => {
-  async function expectReachable(net: VirtualNetwork, from: HearsayNode, to: HearsayNode): Promise<void> {
+  async function expectReachable(net: DataNetwork, from: DataNode, to: DataNode): Promise<void> {
     to.handle('echo', (payload) => payload)
     await net.settle(from.request(to.name, 'echo'))
   }
@@ -303,8 +303,8 @@ describe('members are reunited without a restart', () => {
 
 describe("a quarantined publisher's retained messages", () => {
   it('arrive after the release, although another subscriber had them all along', async () => {
-    const net = virtualNetwork()
-    const [publisher, a, other] = (await net.createCluster(3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [publisher, a, other] = (await net.createCluster(3)) as [DataNode, DataNode, DataNode]
     const received: string[] = []
     a.topic('t').on('message', ({ text }) => received.push(text))
     other.topic('t').on('message', () => {})

@@ -1,10 +1,9 @@
 import { decodeUtf8, randomInt, Rng, sampleItems, shuffle } from 'hearsay-common'
 import { encodeTags } from '../../../packages/hearsay/src/codec/index.ts'
 import { lastOf } from '../../../packages/hearsay/src/features/topics/protocol/batch.ts'
-import { GCounter, type HearsayNode, type Topic } from '../../../packages/hearsay/src/index.ts'
+import { GCounter, type Topic } from '../../../packages/hearsay/src/index.ts'
 import { withoutTrailer } from '../../../packages/hearsay/src/node/metadata.ts'
 import { type AnyPlugin, type CatalogApi, catalog } from '../../../packages/hearsay/src/plugins/index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import type { RunOutcome } from '../../support/seed.ts'
 import { type CrdtForger, crdtForger } from './crdt.ts'
 import { type EvidenceAttack, evidenceAttacker, withoutEvidence } from './evidence.ts'
@@ -19,6 +18,7 @@ import {
   storeForger,
 } from './stores.ts'
 import { type TopicAttack, topicAttacker, withText } from './topics.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../support/data-node.ts'
 
 /** What an attacker does once it has turned. Every attacker also drops what it should pass on. */
 export const ATTACKS = [
@@ -62,8 +62,8 @@ export interface Outcome extends RunOutcome {
   readonly equivocatorMs: number
 }
 
-type Honest = HearsayNode & Partial<CatalogApi>
-type Attacker = HearsayNode &
+type Honest = DataNode & Partial<CatalogApi>
+type Attacker = DataNode &
   CatalogForger &
   StoreForger &
   CrdtForger & { topicAttack: TopicAttack; evidenceAttack?: EvidenceAttack; liar: Liar }
@@ -106,17 +106,17 @@ export async function runPlan(plan: Plan): Promise<Outcome> {
 
 class Run {
   readonly #plan: Plan
-  readonly #net: VirtualNetwork
+  readonly #net: DataNetwork
   readonly #random: () => number
   readonly #honest: Honest[] = []
   readonly #attackers = new Map<Attacker, Attack>()
-  readonly #topics = new Map<HearsayNode, Topic>()
+  readonly #topics = new Map<DataNode, Topic>()
   /** The texts that honest nodes have published, each with its publisher. */
   readonly #published = new Map<string, string>()
   /** The honest texts that each honest node has received. */
   readonly #received: Set<string>[] = []
   /** For each attacker, when each honest node first quarantined it. */
-  readonly #quarantines = new Map<string, Map<HearsayNode, number>>()
+  readonly #quarantines = new Map<string, Map<DataNode, number>>()
   readonly #successes: Partial<Record<Attack, string>> = {}
   readonly #inspections: (() => void)[] = []
   #counterReplica = ''
@@ -126,7 +126,7 @@ class Run {
   constructor(plan: Plan) {
     const rng = new Rng(plan.seed)
     this.#plan = plan
-    this.#net = virtualNetwork({ seed: plan.seed, strict: plan.without !== 'strict mode', latency: 2 })
+    this.#net = dataNetwork({ seed: plan.seed, strict: plan.without !== 'strict mode', latency: 2 })
     this.#random = () => rng.next()
   }
 
@@ -209,7 +209,7 @@ class Run {
   }
 
   /** Records what the membership attacks do to an honest node. */
-  #watch(node: HearsayNode): void {
+  #watch(node: DataNode): void {
     this.#honest.push(node)
     node.on('join', ({ name }) => this.#succeed('invent members', `${node.name} lists ${name}`))
     node.on('update', ({ name }) => this.#succeed('forge records', `${node.name} has other tags for ${name}`))
@@ -217,12 +217,12 @@ class Run {
     node.on('fail', ({ name }) => isHonest(name) && this.#succeed('accuse falsely', `${node.name} failed ${name}`))
     node.on('quarantine', ({ name, reason }) => {
       if (isHonest(name)) return this.#succeed('frame honest nodes', `${node.name} quarantined ${name}: ${reason}`)
-      const times = this.#quarantines.get(name) ?? new Map<HearsayNode, number>()
+      const times = this.#quarantines.get(name) ?? new Map<DataNode, number>()
       this.#quarantines.set(name, times.set(node, times.get(node) ?? this.#net.now))
     })
   }
 
-  #subscribe(node: HearsayNode): void {
+  #subscribe(node: DataNode): void {
     const validate = ({ payload }: { payload: Uint8Array }) => (decodeUtf8(payload) === INVALID ? 'reject' : 'accept')
     const delivery = this.#plan.without === 'retransmission' ? 'best-effort' : 'repaired'
     const topic = node.topic(TOPIC, { delivery, ...(isHonest(node.name) && { validate }) })
@@ -267,7 +267,7 @@ class Run {
     })
   }
 
-  #publish(node: HearsayNode, text: string): void {
+  #publish(node: DataNode, text: string): void {
     if (isHonest(node.name)) this.#published.set(text, node.name)
     void (this.#topics.get(node) as Topic).publish(text)
   }
@@ -288,7 +288,7 @@ class Run {
     if (step < 0) return
     this.#faults++
     const { topicAttack, liar: lie } = node
-    const names = (nodes: readonly HearsayNode[], count: number): string[] =>
+    const names = (nodes: readonly DataNode[], count: number): string[] =>
       sampleItems([...nodes], count, this.#random).map(({ name }) => name)
     const [victim = '', ...targets] = names(this.#honest, 4)
     const [owner, ...replicas] = this.#honest.slice(0, REPLICAS).map(({ name }) => name) as [string, ...string[]]
@@ -337,6 +337,6 @@ function isHonest(name: string): boolean {
   return name.startsWith('honest')
 }
 
-function instanceOf(node: HearsayNode | undefined): number {
+function instanceOf(node: DataNode | undefined): number {
   return Number.parseInt(node?.instance ?? '', 16)
 }

@@ -8,18 +8,19 @@ import {
 } from '../../../packages/hearsay/src/features/store/protocol/replica/record.ts'
 import { MemoryStorage } from '../../../packages/hearsay/src/features/store/protocol/replica/storage.ts'
 import type { SignedVersion } from '../../../packages/hearsay/src/features/store/protocol/replica/version.ts'
-import type { HearsayNode, OpenStoreOptions, ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
+import type { OpenStoreOptions, ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { FORGED, STORE_ATTACKS, storeForger } from './stores.ts'
+import { dataNetwork, type DataNode } from '../../support/data-node.ts'
 
 const DAY_MS = 86_400_000
 const OPTIONS = { conflicts: { 'all/': 'all' } } as const
 
 /** A cluster in which every node has the store `s` open. */
 function cluster(strict: boolean, seed = 1) {
-  const net = virtualNetwork({ strict, seed })
+  const net = dataNetwork({ strict, seed })
   let first: string | undefined
-  const open = async <N extends HearsayNode>(node: N, options: OpenStoreOptions = {}) => {
+  const open = async <N extends DataNode>(node: N, options: OpenStoreOptions = {}) => {
     const warnings: string[] = []
     node.on('warning', ({ code }) => warnings.push(code))
     const store = await net.settle(node.store('s', { ...OPTIONS, ...options }))
@@ -57,7 +58,7 @@ function contents({ store }: { store: ReplicatedStore }): Record<string, string>
   return Object.fromEntries(lines) as Record<string, string>
 }
 
-function forgeries({ node }: { node: HearsayNode }): number {
+function forgeries({ node }: { node: DataNode }): number {
   return node.stats().dropped['ERR_BAD_SIGNATURE'] ?? 0
 }
 
@@ -212,7 +213,7 @@ describe('a store in strict mode', () => {
 
   it('blames no member for an untrusted writer, and accepts its records once it is trusted', async () => {
     const { net, open, optionsOf } = cluster(true)
-    const { privateKey, publicKey } = virtualNetwork({ strict: true, seed: 99 }).operator
+    const { privateKey, publicKey } = dataNetwork({ strict: true, seed: 99 }).operator
     const allow = { guest: publicKey }
     const a = await open(await net.createNode({ ...optionsOf('a'), strict: { ...net.identity('a'), allow } }))
     const operators = [net.operator.publicKey]

@@ -105,7 +105,6 @@ export interface StoreForger {
 export function storeForger(): Plugin<StoreApi & StoreForger> {
   return {
     name: 'store',
-    replacesDefault: true,
     setup(context) {
       type Addressed = StoreMessage & { readonly store: number; readonly status: number }
       const received = new Map<string, EncodedRecord[]>()

@@ -4,10 +4,10 @@ import type { Layer } from '../../../packages/hearsay/src/core/layer.ts'
 import type { Message } from '../../../packages/hearsay/src/core/message.ts'
 import type { Protocol } from '../../../packages/hearsay/src/core/protocol.ts'
 import {
-  type PubSubApi,
-  type PubSubEvent,
-  type PubSubStats,
-  pubsub,
+  type TopicsApi,
+  type TopicsPluginEvent,
+  type TopicsStats,
+  topics,
 } from '../../../packages/hearsay/src/features/topics/index.ts'
 import { joinPayloads, lastOf } from '../../../packages/hearsay/src/features/topics/protocol/batch.ts'
 import { FLOW_TAGS } from '../../../packages/hearsay/src/features/topics/protocol/flow-control/messages.ts'
@@ -21,21 +21,21 @@ import { TOPIC_PROTOCOL } from '../../../packages/hearsay/src/features/topics/pr
 import { statementOf } from '../../../packages/hearsay/src/features/topics/protocol/signing.ts'
 import type { Plugin, PluginContext, ProtocolPeers } from '../../../packages/hearsay/src/node/plugin.ts'
 
-type Context = PluginContext<PubSubEvent, PubSubStats>
+type Context = PluginContext<TopicsPluginEvent, TopicsStats>
 
 /** The signature of a forged batch: that of a real batch, the attacker's own, or none. */
 export type ForgedSignature = 'copied' | 'own' | 'none'
 
 /**
- * Replaces the pubsub plugin with one that behaves well until a method of `node.topicAttack` is called. It works with
+ * Replaces the topics plugin with one that behaves well until a method of `node.topicAttack` is called. It works with
  * and without strict mode. The node must subscribe to a topic to attack it.
  */
-export const topicAttacker: Plugin<PubSubApi & { topicAttack: TopicAttack }, PubSubEvent, PubSubStats> = {
-  name: 'pubsub',
+export const topicAttacker: Plugin<TopicsApi & { topicAttack: TopicAttack }, TopicsPluginEvent, TopicsStats> = {
+  name: 'topics',
   replacesDefault: true,
   setup(context) {
     const topicAttack = new TopicAttack(context)
-    return { ...pubsub().setup(withMount(context, topicAttack.mount.bind(topicAttack))), topicAttack }
+    return { ...topics().setup(withMount(context, topicAttack.mount.bind(topicAttack))), topicAttack }
   },
 }
 
@@ -129,7 +129,7 @@ export class TopicAttack {
     return this.#peers.peerOf(name) as PeerId
   }
 
-  /** Mounts a protocol for the pubsub plugin, and taps the topic layer's input and output. */
+  /** Mounts a protocol for the topics plugin, and taps the topic layer's input and output. */
   mount(protocol: Protocol, create: (env: Env, peers: ProtocolPeers) => Layer): unknown {
     return this.#context.mount(protocol, (env, peers) => {
       const send = env.send.bind(env)

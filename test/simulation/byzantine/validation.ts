@@ -7,7 +7,7 @@ import {
 } from '../../../packages/hearsay/src/features/cross-validation/protocol.ts'
 import { TOPIC_PROTOCOL } from '../../../packages/hearsay/src/features/topics/protocol/protocol.ts'
 import type { Topics } from '../../../packages/hearsay/src/features/topics/protocol/topics.ts'
-import { type PeerId, type Plugin, type PluginContext, pubsub } from '../../../packages/hearsay/src/plugins/index.ts'
+import { type PeerId, type Plugin, type PluginContext, topics } from '../../../packages/hearsay/src/plugins/index.ts'
 
 /** The methods of a {@link lyingConfirmer}. */
 export interface LyingConfirmer {
@@ -54,7 +54,7 @@ export function twoFacedPublisher(
   isDeceived: (name: string) => boolean,
 ): Plugin<{ equivocate(topic: string, toOthers: string, toDeceived: string): void }> {
   return {
-    name: 'pubsub',
+    name: 'topics',
     replacesDefault: true,
     setup(context) {
       const twins: Topics[] = []
@@ -78,7 +78,7 @@ export function twoFacedPublisher(
         })
       }
       return {
-        ...pubsub().setup({ ...context, mount }),
+        ...topics().setup({ ...context, mount }),
         equivocate: (topic, ...payloads) =>
           context.run(() => {
             for (const [side, { publisher }] of twins.entries()) {

@@ -1,6 +1,5 @@
 import { randomInt } from 'hearsay-common'
-import type { HearsayNode, TopicMessage } from '../../../packages/hearsay/src/index.ts'
-import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import type { TopicMessage } from '../../../packages/hearsay/src/index.ts'
 import { CatalogApplication } from './catalog.ts'
 import {
   BROADCASTS,
@@ -16,6 +15,7 @@ import { MailboxApplication } from './mailbox.ts'
 import { pick, uses } from './plan.ts'
 import { ShardingApplication } from './sharding/application.ts'
 import { StateApplication } from './state/application.ts'
+import type { DataNetwork, DataNode } from '../../support/data-node.ts'
 
 /** The topics, each named after its order. */
 export const TOPICS = ['sender', 'causal', 'none'] as const
@@ -33,24 +33,24 @@ const idOf = (payload: Uint8Array): number => Number(Buffer.from(payload).toStri
 
 /** The application on one node. It uses only the public API, and records what it does and sees. */
 export class Application {
-  readonly node: HearsayNode
+  readonly node: DataNode
   readonly process: Process
   readonly state: StateApplication
   readonly sharding: ShardingApplication
   readonly catalog: CatalogApplication
   readonly mailbox: MailboxApplication
   isPaused = false
-  readonly #net: VirtualNetwork
+  readonly #net: DataNetwork
   readonly #history: History
   readonly #subscriptions = new Map<string, Subscription>()
-  readonly #publishers = new Map<string, ReturnType<HearsayNode['topic']>>()
+  readonly #publishers = new Map<string, ReturnType<DataNode['topic']>>()
   /** The latest incarnation of each live member, by name. */
   readonly #incarnations = new Map<string, number>()
 
   constructor(
-    net: VirtualNetwork,
+    net: DataNetwork,
     history: History,
-    node: HearsayNode,
+    node: DataNode,
     seeds: readonly Process[],
     predecessor?: Process,
   ) {
@@ -238,7 +238,7 @@ export class Application {
       process.admittedAt ??= event.at
   }
 
-  #publisher(name: string): ReturnType<HearsayNode['topic']> {
+  #publisher(name: string): ReturnType<DataNode['topic']> {
     const topic = this.#publishers.get(name) ?? this.node.topic(name, name === 'causal' ? { order: name } : {})
     this.#publishers.set(name, topic)
     return topic

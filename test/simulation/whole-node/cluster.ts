@@ -1,11 +1,5 @@
 import { randomInt, sampleItems } from 'hearsay-common'
-import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
-import {
-  MemoryDisk,
-  type VirtualNetwork,
-  virtualNetwork,
-  type VirtualNodeOptions,
-} from '../../../packages/hearsay/src/testing/index.ts'
+import { MemoryDisk, type VirtualNodeOptions } from '../../../packages/hearsay/src/testing/index.ts'
 import { Application, TOPICS } from './application.ts'
 import { History, type Process } from './history.ts'
 import { type LinkRule, Links } from './links.ts'
@@ -15,12 +9,13 @@ import { settingsOf } from './settings.ts'
 import { committed, type Holdings } from './state/ledger.ts'
 import { PROMPT_MS, Timeline } from './timeline.ts'
 import { networkTunables, stallProcesses } from './tunables.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../support/data-node.ts'
 
 /** A deliberate fault in every node, to show that a checker notices it. */
 export interface Sabotage {
   readonly options?: VirtualNodeOptions
   /** Changes the node's public API before the application uses it. */
-  readonly tamper?: (node: HearsayNode, net: VirtualNetwork) => void
+  readonly tamper?: (node: DataNode, net: DataNetwork) => void
   /** Changes the library's code for the length of a run, and returns a function that restores it. */
   readonly patch?: () => () => void
 }
@@ -72,7 +67,7 @@ const START_DATE = Date.UTC(2026, 0, 1)
 
 /** The nodes of a run, and what an operator can do to them. */
 export class Cluster {
-  readonly net: VirtualNetwork
+  readonly net: DataNetwork
   readonly links: Links
   readonly history: History
   readonly #plan: Plan
@@ -90,7 +85,7 @@ export class Cluster {
   constructor(plan: Plan, sabotage: Sabotage) {
     const { seed, latencyMs, mtu, isStrict: strict = false, tunables = {} } = plan
     const network = { latency: latencyMs, jitterMs: latencyMs / 2, ...(mtu && { mtu }), ...networkTunables(tunables) }
-    this.net = virtualNetwork({ seed, strict, ...network })
+    this.net = dataNetwork({ seed, strict, ...network })
     this.links = new Links(this.net, () => this.#onChange())
     const isIntact = (a: Process, b: Process): boolean => this.links.isIntact(a.machine, b.machine)
     this.history = new History(plan, new Timeline(() => this.net.now, isIntact))
@@ -345,7 +340,7 @@ export class Cluster {
       backup,
       clockErrorMs = 0,
     }: StartOptions,
-    create: (options: VirtualNodeOptions) => Promise<HearsayNode>,
+    create: (options: VirtualNodeOptions) => Promise<DataNode>,
     predecessor?: Process,
   ): Promise<Application> {
     const plan = this.#plan

@@ -1,12 +1,12 @@
 import { randomInt } from 'hearsay-common'
 import type { Mailbox, mailbox } from 'hearsay-extras'
-import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
 import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { type Checker, type History, type Mail, type Process, seconds, type Track } from './history.ts'
 import { MINUTE, pick, type Plan, randomStream, SECOND } from './plan.ts'
 import { hadDiskFault, isDiskError } from './state/disk-faults.ts'
+import type { DataNode } from '../../support/data-node.ts'
 
-export type MailboxNode = HearsayNode<[ReturnType<typeof mailbox>]>
+export type MailboxNode = DataNode<[ReturnType<typeof mailbox>]>
 
 const RECIPIENTS = ['ana', 'bo', 'cy']
 /** How long a recipient stays connected. */

@@ -1,8 +1,7 @@
 import type { EventEmitter } from 'node:events'
 import type { Mailbox } from 'hearsay-extras'
-import type { HearsayNode, TopicMessage } from '../../../packages/hearsay/src/index.ts'
+import type { TopicMessage } from '../../../packages/hearsay/src/index.ts'
 import type { Catalog, CatalogApi, ServiceInstance } from '../../../packages/hearsay/src/plugins/index.ts'
-import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import type { PlantedBug, Sabotage } from './cluster.ts'
 import type { Gap } from './history.ts'
 import type { MailboxNode } from './mailbox.ts'
@@ -10,6 +9,7 @@ import { type Plan, planWith, SECOND } from './plan.ts'
 import { SHARDING_BUGS } from './sharding/planted-bugs.ts'
 import { STATE_BUGS } from './state/planted-bugs.ts'
 import { wrap } from './wrap.ts'
+import type { DataNetwork, DataNode } from '../../support/data-node.ts'
 
 const SHORT_PARTITION = planWith('partition', 40)
 const LONG_PARTITION = planWith('partition', 100)
@@ -33,7 +33,7 @@ function intercept<T>(target: object, type: string, wrapper: Wrapper<T>): void {
 }
 
 /** Wraps the listeners of each topic that is opened from now on. */
-function interceptTopics<T>(node: HearsayNode, type: 'message' | 'gap', wrapper: Wrapper<T>): void {
+function interceptTopics<T>(node: DataNode, type: 'message' | 'gap', wrapper: Wrapper<T>): void {
   const open = node.topic.bind(node) as (...args: unknown[]) => object
   Object.assign(node, {
     topic(...args: unknown[]) {
@@ -44,14 +44,14 @@ function interceptTopics<T>(node: HearsayNode, type: 'message' | 'gap', wrapper:
   })
 }
 
-function catalogOf(node: HearsayNode): Catalog {
-  return (node as HearsayNode & CatalogApi).catalog
+function catalogOf(node: DataNode): Catalog {
+  return (node as DataNode & CatalogApi).catalog
 }
 
 type Instances = readonly ServiceInstance[]
 
 /** Lets each catalog watch yield a wrong result before a right one, given all results so far. */
-function interceptWatches(node: HearsayNode, wrong: (results: readonly Instances[]) => Instances | undefined): void {
+function interceptWatches(node: DataNode, wrong: (results: readonly Instances[]) => Instances | undefined): void {
   const catalog = catalogOf(node)
   const watch = catalog.watch.bind(catalog)
   catalog.watch = async function* (...args) {
@@ -65,7 +65,7 @@ function interceptWatches(node: HearsayNode, wrong: (results: readonly Instances
 }
 
 /** Changes each mailbox that is opened from now on. */
-function wrapMailboxes(node: HearsayNode, change: (mailbox: Mailbox) => unknown): void {
+function wrapMailboxes(node: DataNode, change: (mailbox: Mailbox) => unknown): void {
   wrap(node as MailboxNode, 'mailbox', async (open, name, options) => {
     const mailbox = await open(name, options)
     change(mailbox)
@@ -83,7 +83,7 @@ function stutter<T>(listener: Listener<T>): Listener<T> {
 }
 
 /** Delays the messages that match. */
-function delay(net: VirtualNetwork, ms: number, matches: (message: TopicMessage) => boolean): Wrapper<TopicMessage> {
+function delay(net: DataNetwork, ms: number, matches: (message: TopicMessage) => boolean): Wrapper<TopicMessage> {
   return (listener) => (message) => (matches(message) ? net.setTimeout(() => listener(message), ms) : listener(message))
 }
 

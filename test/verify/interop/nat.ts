@@ -9,7 +9,7 @@ import { builtScript } from '../../support/project.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
-const FEATURES = ['membership', 'topics', 'CRDTs', 'stores', 'blobs', 'rpc', 'UDP']
+const FEATURES = ['membership', 'topics', 'CRDTs', 'stores', 'payloads', 'rpc', 'UDP']
 const PORT = 7946
 /** The full size then watches for false failures, for longer than the push-pull interval. */
 const PLANS = {
@@ -66,7 +66,7 @@ add chain ip router postrouting { type nat hook postrouting priority srcnat; }
 /** Members are identified by more than their source address, so address translation by the kernel changes nothing. */
 export const check: Check = {
   name: 'nat',
-  title: 'topics, stores, CRDTs, blobs and rpc work with secondary addresses, port mapping and source NAT',
+  title: 'topics, stores, CRDTs, payloads and rpc work with secondary addresses, port mapping and source NAT',
   smallTimeoutMs: 240_000,
   async run(size, report, signal) {
     const { hosts } = PLANS[size]

@@ -1,8 +1,8 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import type { HearsayNode, ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
-import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import type { ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
 import type { Check } from '../check.ts'
+import { dataNetwork, type DataNode } from '../../support/data-node.ts'
 
 const HOURS = { small: 12, full: 90 * 24 }
 const TTL_MS = 3_600_000
@@ -19,9 +19,9 @@ export const check: Check = {
   name: 'session-store',
   title: 'a store with one new key a second and a one-hour TTL stays bounded for 90 days, and never refuses a write',
   async run(size, report, signal) {
-    const net = virtualNetwork({ trace: 'off' })
+    const net = dataNetwork({ trace: 'off' })
     const nodes = [await net.createNode({ name: 'a' }), await net.createNode({ name: 'b', join: 'a' })]
-    const [a, b] = nodes as [HearsayNode, HearsayNode]
+    const [a, b] = nodes as [DataNode, DataNode]
     const stores = [await a.store('s', { maxKeys: MAX_KEYS, durable: '/s' }), await b.store('s', { maxKeys: MAX_KEYS })]
     await net.settle(Promise.all(stores.map((store) => store.ready())))
     const steps = (HOURS[size] * 3600) / STEP_SECONDS

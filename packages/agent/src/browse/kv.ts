@@ -1,4 +1,4 @@
-import { HearsayError, type HearsayNode } from 'hearsay'
+import { HearsayError } from 'hearsay'
 import type { StrongEntry, StrongOperation, StrongStore } from 'hearsay/plugins'
 import type { AgentStores } from '../agent-stores.ts'
 import { ConsulError } from '../consul/route.ts'
@@ -15,6 +15,7 @@ import { type KeySource, PAGE_ROWS, readPage } from './key-page.ts'
 import { preview, PREVIEW_BYTES } from './preview.ts'
 import type { KvSetBody, PageQuery } from './requests.ts'
 import type { KvChangeResponse, KvKeysResponse, KvValueResponse, SessionsResponse } from './responses.ts'
+import type { AgentNode } from '../options.ts'
 
 const READ_TIMEOUT_MS = 2000
 /** The most records of sessions, and the most locks, that are read. A session has two records. */
@@ -26,11 +27,11 @@ const DONE = { schema: SCHEMA, done: true } as const
  * open the gossip store nor release the locks of ended sessions.
  */
 export class KvBrowser {
-  readonly #node: HearsayNode
+  readonly #node: AgentNode
   readonly #kv: KvTarget
   readonly #stores: AgentStores
 
-  constructor(node: HearsayNode, kv: KvTarget, stores: AgentStores) {
+  constructor(node: AgentNode, kv: KvTarget, stores: AgentStores) {
     this.#node = node
     this.#kv = kv
     this.#stores = stores

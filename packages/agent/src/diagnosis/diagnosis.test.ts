@@ -1,18 +1,17 @@
 import { describe, expect, it } from 'vitest'
 import type { HistoryEntry, Member, MemberStatus } from 'hearsay'
 import type { VirtualNodeOptions } from 'hearsay/testing'
-import type { HearsayNode } from '../../../hearsay/src/plugins/plan-node.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../../hearsay/src/testing/index.ts'
 import { compareViews, type ViewComparison, fetchView } from './compare-views.ts'
 import { diagnose } from './doctor.ts'
 import { explain } from './explain.ts'
 import { gatherFindings } from './findings.ts'
 import { explainMember, type MemberExplanation } from './why.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 
-type Nodes = [HearsayNode, HearsayNode, HearsayNode, ...HearsayNode[]]
+type Nodes = [DataNode, DataNode, DataNode, ...DataNode[]]
 
-async function createCluster(net: VirtualNetwork, size: number, options: VirtualNodeOptions = {}): Promise<Nodes> {
-  const nodes: HearsayNode[] = []
+async function createCluster(net: DataNetwork, size: number, options: VirtualNodeOptions = {}): Promise<Nodes> {
+  const nodes: DataNode[] = []
   for (let i = 0; i < size; i++) {
     nodes.push(await net.createNode({ name: `n${i}`, ...(i === 0 ? {} : { join: 'n0' }), ...options }))
   }
@@ -21,20 +20,20 @@ async function createCluster(net: VirtualNetwork, size: number, options: Virtual
   return nodes as Nodes
 }
 
-async function why(net: VirtualNetwork, node: HearsayNode, name: string, all = false): Promise<MemberExplanation> {
+async function why(net: DataNetwork, node: DataNode, name: string, all = false): Promise<MemberExplanation> {
   const response = await net.settle(explainMember(node, name, all))
   if (response === undefined) throw new Error(`${name} is unknown`)
   return response
 }
 
-function statusOf(node: HearsayNode, name: string): string | undefined {
+function statusOf(node: DataNode, name: string): string | undefined {
   return node.member(name)?.status
 }
 
 describe('explainMember', () => {
   it('reports the failed probes, the suspicion, and the member that declared the failure', async () => {
-    const net = virtualNetwork()
-    const [a, b, c, d] = (await createCluster(net, 4)) as [HearsayNode, HearsayNode, HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b, c, d] = (await createCluster(net, 4)) as [DataNode, DataNode, DataNode, DataNode]
     expect(await why(net, a, 'n2')).toMatchObject({
       conclusion: 'n2 is alive, and has had no recent problems.',
       lastAck: { rttMs: expect.any(Number) },
@@ -62,7 +61,7 @@ describe('explainMember', () => {
   })
 
   it('distinguishes a partition from a pause, and identifies the isolated side', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b, c] = await createCluster(net, 3)
     const heal = net.partition([c], [a, b])
     await net.until(
@@ -87,11 +86,11 @@ describe('explainMember', () => {
 
   // regression: why-blames-the-network
   it.each([1, 2, 3])('does not blame a shared network for a killed and a paused process, seed %i', async (seed) => {
-    const net = virtualNetwork({ seed })
+    const net = dataNetwork({ seed })
     const [a, , killed, paused] = await createCluster(net, 4)
     await net.settle(killed.close())
     await net.until(() => statusOf(a, 'n2') === 'failed')
-    net.pause(paused as HearsayNode)
+    net.pause(paused as DataNode)
     await net.until(() => statusOf(a, 'n3') === 'failed')
     await net.advance(2000)
     expect(await why(net, a, 'n2')).toMatchObject({
@@ -106,7 +105,7 @@ describe('explainMember', () => {
   })
 
   it('uses what other members have seen', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a] = await createCluster(net, 3)
     const failure = { at: 1, type: 'fail', by: 'n1', incarnation: 1 } as const
     const refusal = { at: 0, type: 'suspect', by: 'n1', refused: true } as const
@@ -124,7 +123,7 @@ describe('explainMember', () => {
   })
 
   it('records phi values when the accrual detector is enabled', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await createCluster(net, 3, { accrual: {} })
     expect(a.diagnosis.history('n1').phi?.values.length).toBeGreaterThan(1)
     net.pause(b)
@@ -135,26 +134,26 @@ describe('explainMember', () => {
   })
 
   it('returns undefined for a non-member', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a] = await createCluster(net, 3)
     expect(await explainMember(a, 'unknown', false)).toBeUndefined()
   })
 })
 
 describe('compareViews', () => {
-  const compared = (net: VirtualNetwork, node: HearsayNode): Promise<ViewComparison> => net.settle(compareViews(node))
+  const compared = (net: DataNetwork, node: DataNode): Promise<ViewComparison> => net.settle(compareViews(node))
 
   it('finds no differences in a stable cluster, and fetches views that span several pages', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await createCluster(net, 40)
-    const { survey, disagreements } = await compared(net, nodes[7] as HearsayNode)
+    const { survey, disagreements } = await compared(net, nodes[7] as DataNode)
     expect([survey.members.length, survey.silent, disagreements]).toEqual([40, [], []])
     const view = await net.settle(fetchView(nodes[0], 'n31'))
     expect([...(view?.keys() ?? [])].toSorted()).toEqual(nodes.map(({ name }) => name).toSorted())
   })
 
   it('reports who disagrees about a member that does not refute a suspicion', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, ...others] = await createCluster(net, 3)
     const stubborn = await net.createNode({ name: 'stubborn', join: 'n0', swim: { refute: false } })
     await net.until(() => [a, ...others].every((node) => statusOf(node, 'stubborn') === 'alive'))
@@ -172,7 +171,7 @@ describe('compareViews', () => {
 
 describe('the doctor', () => {
   it('suspects the key if a member is missing and packets cannot be decrypted, and so does "why"', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await createCluster(net, 3)
     const stats = a.stats.bind(a)
     Object.assign(a, { stats: () => ({ ...stats(), dropped: { ERR_WRONG_KEY: 7 } }) })
@@ -187,7 +186,7 @@ describe('the doctor', () => {
   })
 
   it('passes a healthy cluster, and suggests the next step for a failed member', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await createCluster(net, 3, { partition: { expected: 3 } })
     const problems = async (): Promise<string[]> =>
       diagnose(await net.settle(gatherFindings(a)))

@@ -9,6 +9,7 @@ import type {
   SeedState,
   StoreInfo,
 } from 'hearsay'
+import type { StoreApi } from 'hearsay/plugins'
 import { redactSeed } from '../config/redact.ts'
 import { compareViews, type ViewComparison } from './compare-views.ts'
 import { revokedMembers } from './explain-strict.ts'
@@ -43,7 +44,7 @@ const MAX_STREAMS = 32
 const STREAM_TIMEOUT_MS = 3000
 
 /** Surveys the members, tests TCP connectivity and resolves the seeds. @throws {HearsayError} `ERR_CLOSED`. */
-export async function gatherFindings(node: HearsayNode, wan?: HearsayNode): Promise<Findings> {
+export async function gatherFindings(node: HearsayNode & StoreApi, wan?: HearsayNode): Promise<Findings> {
   const members = node.members()
   const others = members.filter(({ self, status }) => !self && (status === 'alive' || status === 'suspect'))
   const addresses = others.slice(0, MAX_STREAMS).map(({ address }) => address)

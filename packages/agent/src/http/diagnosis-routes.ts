@@ -23,13 +23,14 @@ import { RequestError } from './request-error.ts'
 import { SCHEMA } from './responses.ts'
 import { singleFlight } from './single-flight.ts'
 import { validate } from './validate.ts'
+import type { AgentNode } from '../options.ts'
 
 /** However many clients poll, a member gets at most one request for its report in this time. */
 const SAMPLE_KEPT_MS = 900
 
 /** The parts of the agent that the diagnostic routes use. */
 interface DiagnosisTarget {
-  readonly node: HearsayNode
+  readonly node: AgentNode
   readonly wan?: HearsayNode | undefined
   settings(): Readonly<Record<string, unknown>>
 }

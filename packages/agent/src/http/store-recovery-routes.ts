@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import type { BackupProgress, HearsayNode, ReplicatedStore, RestoreChange } from 'hearsay'
+import type { BackupProgress, ReplicatedStore, RestoreChange } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
 import { LineStream, sendLines } from './line-stream.ts'
 import { RequestError } from './request-error.ts'
@@ -9,11 +9,12 @@ import { backupQuery, quarantineBody, quarantineQuery, restoreQuery } from './st
 import { type QuarantineResponse, type RestoreLine, toEntryLines } from './store-responses.ts'
 import { withUpload } from './upload.ts'
 import { validate } from './validate.ts'
+import type { AgentNode } from '../options.ts'
 
 const BACKUP_TYPE = 'application/octet-stream'
 
 /** Adds the routes for backups and the quarantine. A backup is always a request or response body, and never a path. */
-export function addStoreRecoveryRoutes(http: FastifyInstance, node: HearsayNode, stores: AgentStores): void {
+export function addStoreRecoveryRoutes(http: FastifyInstance, node: AgentNode, stores: AgentStores): void {
   http.get('/v1/hearsay/store/backup', { exposeHeadRoute: false }, (request, reply) => {
     const { store, force = false } = validate(backupQuery, request.query)
     return stores.useExisting(store, async (open) => {
@@ -76,7 +77,7 @@ async function sendBackup(store: ReplicatedStore, force: boolean, reply: Fastify
 const SYNC_TIMEOUT_MS = 30_000
 
 /** Waits for a first sync that is under way. If it does not finish, the backup refuses to start. */
-async function waitForSync(node: HearsayNode, store: ReplicatedStore): Promise<void> {
+async function waitForSync(node: AgentNode, store: ReplicatedStore): Promise<void> {
   const hasPeers = node.stores().some(({ name, peers }) => name === store.name && peers.length > 0)
   if (hasPeers && store.syncedAt === undefined)
     await store.ready({ signal: AbortSignal.timeout(SYNC_TIMEOUT_MS) }).catch(() => {})

@@ -1,5 +1,5 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import type { HearsayNode, ReplicatedStore, StoredWrite, WriteAckOptions } from 'hearsay'
+import type { ReplicatedStore, StoredWrite, WriteAckOptions } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
 import { decodePayload } from './bodies.ts'
 import { LineStream, sendLines } from './line-stream.ts'
@@ -26,9 +26,10 @@ import {
   type WriteResponse,
 } from './store-responses.ts'
 import { validate } from './validate.ts'
+import type { AgentNode } from '../options.ts'
 
 /** Adds the routes for reading, writing, watching and comparing replicated stores. */
-export function addStoreRoutes(http: FastifyInstance, node: HearsayNode, stores: AgentStores): void {
+export function addStoreRoutes(http: FastifyInstance, node: AgentNode, stores: AgentStores): void {
   http.get(
     '/v1/hearsay/stores',
     (): StoresResponse => ({

@@ -1,5 +1,5 @@
-import { HearsayError, type HearsayNode, type ReplicatedStore } from 'hearsay'
-import type { CatalogApi, StrongStore } from 'hearsay/plugins'
+import { HearsayError, type ReplicatedStore } from 'hearsay'
+import type { StrongStore } from 'hearsay/plugins'
 import type { AgentStores } from '../agent-stores.ts'
 import type { ConsulApi } from '../consul/consul-api.ts'
 import { ConsulError, type ConsulRoute } from '../consul/route.ts'
@@ -12,16 +12,17 @@ import { sessionRoutes } from './session-routes.ts'
 import { Sessions } from './sessions.ts'
 import { StrongKv } from './strong-kv.ts'
 import { txnRoute } from './txn-route.ts'
+import type { AgentNode } from '../options.ts'
 
 /** The agent's Consul-compatible keys, sessions and transactions. */
 export class AgentKv {
   readonly target: KvTarget
-  readonly #node: HearsayNode
+  readonly #node: AgentNode
   readonly #stores: AgentStores
   readonly #strong: StrongParts | undefined
   readonly #stop = new AbortController()
 
-  constructor(node: HearsayNode & CatalogApi, stores: AgentStores, store: StrongStore | undefined, consul: ConsulApi) {
+  constructor(node: AgentNode, stores: AgentStores, store: StrongStore | undefined, consul: ConsulApi) {
     const { signal } = this.#stop
     this.#node = node
     this.#stores = stores

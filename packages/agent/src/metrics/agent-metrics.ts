@@ -1,5 +1,4 @@
 import type { HearsayNode } from 'hearsay'
-import type { CatalogApi } from 'hearsay/plugins'
 import type { DnsStats } from '../dns/dns-server.ts'
 import type { AdjustableLogger } from '../log/log-level.ts'
 import { VERSION } from '../version.ts'
@@ -10,6 +9,7 @@ import { observeFamilies, type OpenTelemetryMeter } from './open-telemetry.ts'
 import type { SnapshotRegistry } from './registry.ts'
 import { RequestTimer } from './request-times.ts'
 import { StateChanges } from './state-changes.ts'
+import type { AgentNode } from '../options.ts'
 
 /** Additional metric naming schemes that the agent can export. */
 export const COMPATIBLE_METRICS = ['memberlist_client'] as const
@@ -28,7 +28,7 @@ export class AgentMetrics {
   readonly requests: RequestTimer = new RequestTimer()
   httpsExpiresAt: () => number | undefined = () => undefined
   wan: HearsayNode | undefined
-  readonly #node: HearsayNode & CatalogApi
+  readonly #node: AgentNode
   readonly #dns: DnsStats
   readonly #compat: readonly CompatibleMetrics[]
   readonly #logger: Partial<AdjustableLogger> | undefined
@@ -37,7 +37,7 @@ export class AgentMetrics {
   #registry: Promise<SnapshotRegistry> | undefined
 
   constructor(
-    node: HearsayNode & CatalogApi,
+    node: AgentNode,
     dns: DnsStats,
     compat: readonly CompatibleMetrics[] = [],
     logger?: Partial<AdjustableLogger>,

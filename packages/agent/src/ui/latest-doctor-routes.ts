@@ -1,9 +1,9 @@
 import type { FastifyInstance } from 'fastify'
-import type { HearsayNode } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
 import { type CheckResult, diagnose } from '../diagnosis/doctor.ts'
 import { gatherFindings } from '../diagnosis/findings.ts'
 import { SCHEMA, type Versioned } from '../http/responses.ts'
+import type { AgentNode } from '../options.ts'
 
 /** `GET doctor/latest` and `POST doctor/latest`. */
 export interface LatestDoctorResponse extends Versioned {
@@ -24,7 +24,7 @@ const MAX_AGE_AFTER_CHANGE_MS = 5000
 const SMALL_CLUSTER = 50
 
 /** Adds the routes that share one run of `doctor` among all clients. They never wait for the cluster. */
-export function addLatestDoctorRoutes(http: FastifyInstance, node: HearsayNode): void {
+export function addLatestDoctorRoutes(http: FastifyInstance, node: AgentNode): void {
   let last: { readonly checks: readonly CheckResult[]; readonly at: number; readonly state: string } | undefined
   let isRunning = false
   const respond = (isForced: boolean): LatestDoctorResponse => {

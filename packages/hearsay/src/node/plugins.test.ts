@@ -8,7 +8,7 @@ import {
   type PeerId,
   type Plugin,
   type PluginContext,
-  pubsub,
+  topics,
   record,
   TEXT,
 } from '../plugins/index.ts'
@@ -100,7 +100,7 @@ describe('a plugin', () => {
     let installed = 0
     const shared = { name: 'shared', isInternal: true, setup: () => ({ id: ++installed }) }
     const user = (name: string) => plugin(name, (context) => ({ [name]: context.use(shared).id }))
-    const withoutTopics = plugin('topics', (context) => ({ open: () => context.use(pubsub()).topic('t') }))
+    const withoutTopics = plugin('opener', (context) => ({ open: () => context.use(topics()).topic('t') }))
     const node = await virtualNetwork().createNode({
       broadcasts: false,
       plugins: [user('x'), user('y'), withoutTopics],

@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode } from '../plugins/plan-node.ts'
 import { GCounter } from '../index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../testing/index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 
-const aliveCount = (node: HearsayNode): number => node.members().filter(({ status }) => status === 'alive').length
+const aliveCount = (node: DataNode): number => node.members().filter(({ status }) => status === 'alive').length
 
-function watch(node: HearsayNode): { isReady: boolean; readonly warnings: string[] } {
+function watch(node: DataNode): { isReady: boolean; readonly warnings: string[] } {
   const seen = { isReady: false, warnings: [] as string[] }
   void node.ready.then(() => (seen.isReady = true))
   node.on('warning', ({ code, message }) => seen.warnings.push(`${code}: ${message}`))
@@ -13,7 +12,7 @@ function watch(node: HearsayNode): { isReady: boolean; readonly warnings: string
 }
 
 /** Creates a machine on which no node runs. If it is on, it refuses connections. */
-async function createIdleMachine(net: VirtualNetwork, name: string, isOn: boolean): Promise<HearsayNode> {
+async function createIdleMachine(net: DataNetwork, name: string, isOn: boolean): Promise<DataNode> {
   const node = await net.createNode({ name })
   if (isOn) net.crash(node)
   else net.cutPower(node)
@@ -23,7 +22,7 @@ async function createIdleMachine(net: VirtualNetwork, name: string, isOn: boolea
 describe('a first node', () => {
   // regression: ready-never-alone
   it('is ready after two seconds if it is its own only seed, and so are its stores and CRDTs', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode({ name: 'only', join: 'only' })
     const seen = watch(node)
     const replicas = [(await node.store('flags')).ready(), node.crdt('hits', GCounter).ready()]
@@ -35,7 +34,7 @@ describe('a first node', () => {
   })
 
   it('is ready, and says why, if its other seeds refuse connections or do not exist yet', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const b = await createIdleMachine(net, 'b', true)
     const a = await net.createNode({ name: 'a', join: ['a', 'b', 'c'] })
     const seen = watch(a)
@@ -47,7 +46,7 @@ describe('a first node', () => {
   })
 
   it('has no quorum by being ready', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const partition = { expected: 3, policy: 'read-only-minority' } as const
     const node = await net.createNode({ name: 'a', join: ['a', 'b', 'c'], partition })
     await net.settle(node.ready)
@@ -56,7 +55,7 @@ describe('a first node', () => {
   })
 
   it('does not start a cluster while another seed is behind a partition', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const b = await net.createNode({ name: 'b' })
     const a = await net.createNode({ name: 'a', join: ['a', 'b'] })
     const heal = net.partition([a], [b])
@@ -70,7 +69,7 @@ describe('a first node', () => {
   })
 
   it('does not start a cluster if it is not one of its seeds', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     await createIdleMachine(net, 'seed', true)
     const seen = watch(await net.createNode({ join: ['seed', 'misspelled'] }))
     await net.advance(300_000)
@@ -85,7 +84,7 @@ describe('a first node', () => {
     [new Uint8Array(16), undefined, 'the peer has a key, but this node has none'],
     [undefined, new Uint8Array(16), 'this node has a key, but the peer has none'],
   ])('names the key as the reason why it cannot join (%#)', async (seedKey, key, reason) => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     await net.createNode({ name: 'seed', key: seedKey })
     const seen = watch(await net.createNode({ join: 'seed', key }))
     await net.advance(5000)
@@ -93,7 +92,7 @@ describe('a first node', () => {
   })
 
   it('does not start a cluster if another seed has a different key', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     await net.createNode({ name: 'b', key: new Uint8Array(16) })
     const seen = watch(await net.createNode({ name: 'a', join: ['a', 'b'], key: new Uint8Array(16).fill(1) }))
     await net.advance(60_000)
@@ -102,11 +101,11 @@ describe('a first node', () => {
 
   it('finds its cluster before it is ready, when the only seed restarts', async () => {
     for (let seed = 1; seed <= 5; seed++) {
-      const net = virtualNetwork({ seed })
+      const net = dataNetwork({ seed })
       const [first] = await net.createCluster(3, (i) => ({ name: `n${i}`, join: 'n0' }))
       await net.advance(40_000)
-      net.crash(first as HearsayNode)
-      const restarted = await net.restart(first as HearsayNode)
+      net.crash(first as DataNode)
+      const restarted = await net.restart(first as DataNode)
       await net.settle(restarted.ready)
       expect(aliveCount(restarted), `seed ${seed}`).toBe(3)
     }
@@ -117,7 +116,7 @@ describe('replicas with the same seeds', () => {
   it('all become ready and form one cluster, whenever each starts', async () => {
     const names = ['a', 'b', 'c', 'd', 'e']
     for (const spacingMs of [0, 1, 300, 1999, 5000]) {
-      const net = virtualNetwork({ seed: spacingMs + 1, loss: 0.05 })
+      const net = dataNetwork({ seed: spacingMs + 1, loss: 0.05 })
       for (const name of names) {
         await net.createNode({ name, join: names })
         if (spacingMs > 0) await net.advance(spacingMs)
@@ -128,7 +127,7 @@ describe('replicas with the same seeds', () => {
   })
 
   it('merge within seconds if they formed two clusters at first', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     await net.createNode({ name: 'a' })
     const b = await net.createNode({ name: 'b', join: ['a', 'c'] })
     await net.advance(1000)
@@ -140,7 +139,7 @@ describe('replicas with the same seeds', () => {
 
 describe('a seed that does not respond', () => {
   it('does not delay the seeds that do', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     await createIdleMachine(net, 'off', false)
     await net.createNode({ name: 'a' })
     const b = await net.createNode({ join: ['off', 'a'] })
@@ -148,7 +147,7 @@ describe('a seed that does not respond', () => {
   })
 
   it('does not delay the retries of a seed that starts later', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     await createIdleMachine(net, 'off', false)
     const a = await createIdleMachine(net, 'a', true)
     const b = await net.createNode({ join: ['off', 'a'] })
@@ -158,7 +157,7 @@ describe('a seed that does not respond', () => {
   })
 
   it('does not delay a node that a ready member joins', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     await createIdleMachine(net, 'off', false)
     const a = await net.createNode({ name: 'a', join: 'off' })
     void (await net.createNode()).join(a.address)
@@ -172,9 +171,9 @@ describe('new nodes that find only each other', () => {
     ['the same seeds', Array.from({ length: 3 }, () => ['old', 'n0', 'n1'])],
     ['a cycle', [['old', 'n2'], ['n0'], ['n1']]],
   ])('are not ready, say why, and are all ready as soon as one reaches the cluster: %s', async (_, seeds) => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const old = await net.createNode({ name: 'old' })
-    const nodes: HearsayNode[] = []
+    const nodes: DataNode[] = []
     for (const [i, join] of seeds.entries()) nodes.push(await net.createNode({ name: `n${i}`, join }))
     const heal = net.partition([old], nodes)
     const seen = nodes.map(watch)
@@ -189,35 +188,35 @@ describe('new nodes that find only each other', () => {
   })
 
   it.each([2, 3, 12])('start a cluster if %i of them have only each other as seeds', async (size) => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     for (let i = 0; i < size; i++) await net.createNode({ name: `n${i}`, join: `n${(i + 1) % size}` })
     await net.settle(Promise.all(net.nodes.map(({ ready }) => ready)), size < 4 ? 5000 : 20_000)
   })
 
   it('start the cluster again without one seed, if most seeds return with a snapshot', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await net.createCluster(3, (i) => ({ name: `n${i}`, join: ['n0', 'n1', 'n2'], snapshot: 'snapshot' }))
     await net.advance(5000)
     for (const node of nodes) net.crash(node)
-    net.cutPower(await net.restart(nodes[2] as HearsayNode))
-    const first = watch(await net.restart(nodes[0] as HearsayNode))
+    net.cutPower(await net.restart(nodes[2] as DataNode))
+    const first = watch(await net.restart(nodes[0] as DataNode))
     await net.advance(30_000)
     expect(first.isReady).toBe(false)
-    await net.restart(nodes[1] as HearsayNode)
+    await net.restart(nodes[1] as DataNode)
     await net.until(() => first.isReady, 15_000)
   })
 })
 
 it('a node without seeds tries all members of its snapshot before it is ready alone', async () => {
   for (let seed = 1; seed <= 3; seed++) {
-    const net = virtualNetwork({ seed })
+    const net = dataNetwork({ seed })
     const [first, survivor, ...others] = await net.createCluster(12, (i) => ({
       join: [],
       ...(i === 0 && { snapshot: 'snapshot' }),
     }))
     await net.advance(2000)
-    for (const node of [first, ...others]) net.crash(node as HearsayNode)
-    const restarted = await net.restart(first as HearsayNode)
+    for (const node of [first, ...others]) net.crash(node as DataNode)
+    const restarted = await net.restart(first as DataNode)
     await net.settle(restarted.ready)
     expect(restarted.member(survivor?.name ?? '')?.status).toBe('alive')
   }

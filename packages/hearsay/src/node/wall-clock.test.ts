@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { LwwMap } from '../index.ts'
-import { virtualNetwork } from '../testing/index.ts'
+import { dataNetwork } from '../../../../test/support/data-node.ts'
 
 describe('a node whose wall clock is before 1970', () => {
   it.each([-10_000, -3_600_000])('keeps working at an offset of %i ms', async (offsetMs) => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const a = await net.createNode({ name: 'a' })
     const b = await net.createNode({ name: 'b', join: 'a', snapshot: 'snapshot' })
     const errors: string[] = []

@@ -8,13 +8,13 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { rawMessages } from '../../../../test/support/raw-messages.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { BaseNode } from '../node/base-node.ts'
-import { createNode } from './create-node.ts'
 import type { NodeOptions } from './options.ts'
+import { createDataNode } from '../../../../test/support/data-node.ts'
 
 const KEY = randomBytes(32)
 
 async function start(name: string, options: NodeOptions = {}) {
-  const node = await createNode({ name, bind: '127.0.0.1:0', key: KEY, ...options, plugins: [rawMessages()] })
+  const node = await createDataNode({ name, bind: '127.0.0.1:0', key: KEY, ...options, plugins: [rawMessages()] })
   onTestFinished(() => node.close())
   return node
 }

@@ -4,25 +4,24 @@ import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
 import { freePorts } from '../../../../test/support/free-ports.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import type { HearsayNode } from '../plugins/plan-node.ts'
-import { createNode } from './create-node.ts'
 import type { NodeOptions } from './options.ts'
+import { createDataNode, type DataNode } from '../../../../test/support/data-node.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'hearsay-replicas-'))
-const open: HearsayNode[] = []
+const open: DataNode[] = []
 afterEach(() => Promise.all(open.splice(0).map((node) => node.close())))
 afterAll(() => rmSync(root, { recursive: true }))
 
-async function start(options: NodeOptions): Promise<HearsayNode> {
-  const node = await createNode({ serf: { leavePropagateMs: 1 }, ...options })
+async function start(options: NodeOptions): Promise<DataNode> {
+  const node = await createDataNode({ serf: { leavePropagateMs: 1 }, ...options })
   open.push(node)
   return node
 }
 
-const aliveCount = (node: HearsayNode): number => node.members().filter(({ status }) => status === 'alive').length
+const aliveCount = (node: DataNode): number => node.members().filter(({ status }) => status === 'alive').length
 
 /** Starts three replicas at once, and returns them in the order of their ports once they know each other. */
-async function startReplicas(options: NodeOptions): Promise<[HearsayNode, HearsayNode, HearsayNode]> {
+async function startReplicas(options: NodeOptions): Promise<[DataNode, DataNode, DataNode]> {
   const nodes = await Promise.all([start(options), start(options), start(options)])
   await waitUntil('the replicas know each other', () => nodes.every((node) => aliveCount(node) === 3))
   return nodes.sort((a, b) => a.address.localeCompare(b.address))

@@ -1,18 +1,19 @@
 import { describe, expect, it } from 'vitest'
-import { GCounter, type HearsayNode } from '../index.ts'
-import { type MemoryDisk, virtualNetwork } from '../testing/index.ts'
+import { GCounter } from '../index.ts'
+import type { MemoryDisk } from '../testing/index.ts'
+import { dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 
 const DURABLE = { durable: '/data' }
 
 async function startPair(options: object = {}) {
-  const net = virtualNetwork({ seed: 1 })
+  const net = dataNetwork({ seed: 1 })
   const a = (await net.createNode({ name: 'a', ...options })).on('warning', () => {})
   const b = (await net.createNode({ name: 'b', join: 'a', ...options })).on('warning', () => {})
   await net.settle(b.ready)
   return { net, a, b }
 }
 
-const codesOf = (node: HearsayNode): string[] => node.findings().map(({ code }) => code)
+const codesOf = (node: DataNode): string[] => node.findings().map(({ code }) => code)
 
 describe.each([
   ['is full', 'ERR_DISK_FULL', (disk: MemoryDisk) => disk.fill()],

@@ -1,8 +1,8 @@
 import { clock, mailbox } from 'hearsay-extras'
 import { describe, expect, it } from 'vitest'
-import { GCounter, type HearsayNode } from '../index.ts'
+import { GCounter } from '../index.ts'
 import { catalog, ring } from '../plugins/index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../testing/index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 
 interface Handle {
   ready(options?: { readonly timeoutMs?: number; readonly signal?: AbortSignal }): Promise<void>
@@ -13,7 +13,7 @@ interface Handle {
 /** The timeout of `net.settle()` has the same code. */
 const TIMEOUT = { code: 'ERR_TIMEOUT', message: expect.not.stringContaining('virtual time') }
 
-function start(net: VirtualNetwork, name: string, join: string[] = []) {
+function start(net: DataNetwork, name: string, join: string[] = []) {
   return net
     .createNode({ name, join, plugins: [mailbox(), ring(), catalog(), clock({ minMembers: 1 })] })
     .then((node) => node.on('warning', () => {}))
@@ -41,15 +41,15 @@ const REPLICATED: Record<string, (node: Node, name: string) => Promise<Handle>> 
   },
 }
 
-async function startCluster(size: number): Promise<{ net: VirtualNetwork; nodes: Node[] }> {
-  const net = virtualNetwork({ seed: 1 })
+async function startCluster(size: number): Promise<{ net: DataNetwork; nodes: Node[] }> {
+  const net = dataNetwork({ seed: 1 })
   const nodes: Node[] = []
   for (let i = 0; i < size; i++) nodes.push(await start(net, `n${i}`, i === 0 ? [] : ['n0']))
   await net.until(() => nodes.every((node) => node.stats().liveMembers === size), 60_000, 500)
   return { net, nodes }
 }
 
-const codesOf = (node: HearsayNode): string[] => node.findings().map(({ code }) => code)
+const codesOf = (node: DataNode): string[] => node.findings().map(({ code }) => code)
 
 describe.each(Object.entries(REPLICATED))('ready() of a %s', (feature, open) => {
   async function withHolder(size: number) {
@@ -118,7 +118,7 @@ describe.each(Object.entries(REPLICATED))('ready() of a %s', (feature, open) => 
     },
   )
 
-  it.each<[string, (net: VirtualNetwork, holder: Node, other: Node) => unknown]>([
+  it.each<[string, (net: DataNetwork, holder: Node, other: Node) => unknown]>([
     ['is killed', (net, holder) => net.crash(holder)],
     ['leaves', (net, holder) => net.settle(holder.leave({ timeoutMs: 1000 }))],
     ['restarts', (net, holder) => net.restart(holder)],
@@ -176,7 +176,7 @@ const FEATURES: Record<string, (node: Node, name: string) => Promise<Pick<Handle
 
 describe.each(Object.entries(FEATURES))('ready() of every feature: %s', (_, open) => {
   it('resolves on the first node, during a deploy and after a crash', async () => {
-    const net = virtualNetwork({ seed: 1 })
+    const net = dataNetwork({ seed: 1 })
     const startReady = async (name: string, join: string[]): Promise<Node> => {
       const node = await start(net, name, join)
       await net.settle((await open(node, 'x')).ready({ timeoutMs: 10_000 }))

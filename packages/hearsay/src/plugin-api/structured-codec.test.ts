@@ -2,8 +2,8 @@ import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { DecodeError } from 'hearsay-common'
 import { describe, expect, expectTypeOf, it } from 'vitest'
-import { virtualNetwork } from '../testing/index.ts'
 import { decodeStructured, encodeStructured } from './structured-codec.ts'
+import { dataNetwork } from '../../../../test/support/data-node.ts'
 
 const roundTrip = (value: unknown): unknown => decodeStructured(encodeStructured(value))
 const nested = (depth: number): unknown => (depth === 0 ? 0 : [nested(depth - 1)])
@@ -142,7 +142,7 @@ describe('the structured codec', () => {
   })
 
   it('is a codec of topics and stores', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = [await net.createNode({ name: 'a' }), await net.createNode({ name: 'b', join: 'a' })]
     const options = { codec: 'structured' } as const
     const messages = b.topic<Date>('dates', options).messages()

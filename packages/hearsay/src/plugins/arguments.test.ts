@@ -17,8 +17,8 @@ import {
   Stock,
   TopK,
 } from '../index.ts'
-import { virtualNetwork } from '../testing/index.ts'
 import { cache, catalog, embeddedStore, federation, ring, singleton } from './index.ts'
+import { dataNetwork } from '../../../../test/support/data-node.ts'
 
 /** A valid value of a parameter, and values that must be rejected. */
 interface Parameter {
@@ -132,7 +132,7 @@ const STORE_KEYS = {
   ready: [ABORTABLE],
 }
 
-const net = virtualNetwork()
+const net = dataNetwork()
 const strict = await net.createNode({ name: 'strict', key: KEY, strict: net.identity('strict') })
 const [a, b] = (await net.createCluster(2, (i) => ({
   name: 'ab'[i] as string,

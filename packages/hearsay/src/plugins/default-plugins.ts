@@ -1,21 +1,18 @@
-import type { OptionTypes, Overrides } from 'hearsay-common'
+import { HearsayError, type OptionTypes, type Overrides } from 'hearsay-common'
 import { accrual, type AccrualPluginOptions } from '../features/accrual/index.ts'
 import { aggregate, type AggregationSettings } from '../features/aggregate/index.ts'
 import { alertmanager } from '../features/alertmanager/index.ts'
-import { crdt } from '../features/crdt/index.ts'
 import { diagnostics } from '../features/diagnostics/index.ts'
 import { evidence } from '../features/evidence/index.ts'
 import { keys, type KeysOptions } from '../features/keys/index.ts'
 import { partition, type PartitionPluginOptions } from '../features/partition/index.ts'
-import { blobs } from '../features/payloads/index.ts'
 import { reputation, type ReputationOptions } from '../features/reputation/index.ts'
 import { rpc } from '../features/rpc/index.ts'
 import { serf } from '../features/serf/index.ts'
 import { snapshot, type SnapshotOptions } from '../features/snapshot/index.ts'
-import { store } from '../features/store/index.ts'
-import { pubsub, type RetentionOptions } from '../features/topics/index.ts'
+import { topics, type RetentionOptions } from '../features/topics/index.ts'
 import type { BaseNodeOptions } from '../node/api.ts'
-import type { AnyPlugin } from '../node/plugin.ts'
+import { type AnyPlugin, type Plugin } from '../node/plugin.ts'
 
 /** The options of `createNode()` that configure the default plugins. */
 export interface DefaultPluginOptions
@@ -26,7 +23,7 @@ export interface DefaultPluginOptions
   /** The timing of `node.aggregate()`. A round takes `periodMs` times `cycles`. Default: 30 seconds. */
   readonly aggregation?: AggregationSettings | undefined
   /**
-   * Enables topics, broadcasts and CRDTs. An object also sets how long messages are retained. This traffic flows only
+   * Enables topics and broadcasts. An object also sets how long messages are retained. This traffic flows only
    * between members that enable the option, never to memberlist or Serf. Default: `true` in the `serf` dialect,
    * otherwise `false`.
    */
@@ -58,11 +55,8 @@ export type DefaultPlugin = ReturnType<
   | typeof diagnostics
   | typeof alertmanager
   | typeof partition
-  | typeof pubsub
-  | typeof crdt
+  | typeof topics
   | typeof aggregate
-  | typeof store
-  | typeof blobs
   | typeof reputation
   | typeof rpc
   | typeof evidence
@@ -79,13 +73,28 @@ export function defaultPlugins(options: DefaultPluginOptions & BaseNodeOptions):
     diagnostics(),
     alertmanager(),
     partition(options.partition),
-    pubsub(broadcasts),
-    crdt(broadcasts !== false),
+    topics(broadcasts),
     aggregate(options.aggregation),
-    store(),
-    blobs(),
     reputation(options.reputation),
     rpc(),
     evidence(),
   ]
+}
+
+/** The methods of the larger optional plugins, which users most often expect on every node. */
+const OPTIONAL_METHODS = { store: ['store', 'stores'], crdt: ['crdt'], payloads: ['share', 'fetch', 'acceptPayloads'] }
+
+/** Installed last. Adds those methods that the node lacks, so that a call from JavaScript says which plugin to add. */
+export const missingPlugins: Plugin = {
+  name: 'missing-plugins',
+  setup({ node }) {
+    const stubs: Record<string, () => never> = {}
+    for (const [plugin, methods] of Object.entries(OPTIONAL_METHODS))
+      for (const method of methods.filter((name) => !(name in node)))
+        stubs[method] = () => {
+          const advice = `import { ${plugin} } from 'hearsay/plugins', and create the node with plugins: [${plugin}()]`
+          throw new HearsayError('ERR_UNSUPPORTED', `node.${method}() needs the ${plugin} plugin: ${advice}`)
+        }
+    return stubs
+  },
 }

@@ -96,18 +96,18 @@ export type {
   StrongTransaction,
 } from '../features/strong-store/api.ts'
 export { embeddedStore, type EmbeddedStoreApi, type EmbeddedStoreOptions } from '../features/strong-store/embedded.ts'
+export { crdt, type CrdtApi } from '../features/crdt/index.ts'
+export { payloads, type PayloadsApi } from '../features/payloads/index.ts'
+export { store, type StoreApi } from '../features/store/index.ts'
 
 // Default plugins, for `context.use()`
 export { aggregate, type AggregateApi } from '../features/aggregate/index.ts'
-export { blobs, type BlobsApi } from '../features/payloads/index.ts'
-export { crdt, type CrdtApi } from '../features/crdt/index.ts'
 export { evidence, type EvidenceApi } from '../features/evidence/index.ts'
 export { partition, type PartitionApi } from '../features/partition/index.ts'
-export { pubsub, type PubSubApi } from '../features/topics/index.ts'
+export { topics, type TopicsApi } from '../features/topics/index.ts'
 export { reputation, type ReputationApi } from '../features/reputation/index.ts'
 export { RemoteError, rpc, type RpcApi } from '../features/rpc/index.ts'
 export { serf, type SerfApi } from '../features/serf/index.ts'
-export { store, type StoreApi } from '../features/store/index.ts'
 
 // Writing a plugin
 export { HearsayError, type NodeWarning, OptionError, WireError } from 'hearsay-common'

@@ -1,9 +1,9 @@
 import { gossipsub, relay, rumor } from 'hearsay-extras'
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode, LeaveResult } from '../index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../testing/index.ts'
+import type { LeaveResult } from '../index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 
-type Three = [HearsayNode, HearsayNode, HearsayNode]
+type Three = [DataNode, DataNode, DataNode]
 const NOWHERE = '10.9.9.9:7946'
 const CLOSED = { code: 'ERR_CLOSED' }
 
@@ -15,7 +15,7 @@ function text(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes)
 }
 
-async function cluster(net: VirtualNetwork): Promise<Three> {
+async function cluster(net: DataNetwork): Promise<Three> {
   const nodes = await net.createCluster(3, (i) => ({ name: 'abc'[i] as string }))
   await net.advance(1000)
   return nodes as Three
@@ -25,7 +25,7 @@ describe('leave() with topics', () => {
   it.each([1000, 60_000])(
     'reports only the topics that a silent subscriber lacks (timeout: %i ms)',
     async (timeoutMs) => {
-      const net = virtualNetwork()
+      const net = dataNetwork()
       const [a, b, c] = await cluster(net)
       for (const name of ['confirmed', 'lacking']) b.topic(name).on('message', () => {})
       await net.settle(a.topic('confirmed').publish('1'))
@@ -39,7 +39,7 @@ describe('leave() with topics', () => {
   )
 
   it('waits for as long as its timeout allows, and refuses new messages', async () => {
-    const net = virtualNetwork({ bandwidth: { bytesPerSecond: 200_000 } })
+    const net = dataNetwork({ bandwidth: { bytesPerSecond: 200_000 } })
     const [a, b] = await cluster(net)
     const received: number[] = []
     b.topic('t').on('message', ({ payload }) => received.push(payload.length))
@@ -53,7 +53,7 @@ describe('leave() with topics', () => {
   })
 
   it('waits for a member that joins just after the last confirmation', async () => {
-    const net = virtualNetwork({ latency: 0.2 }) // both happen before the next promise callback
+    const net = dataNetwork({ latency: 0.2 }) // both happen before the next promise callback
     const [a, b] = await cluster(net)
     b.topic('t').on('message', () => {})
     await net.settle(a.topic('t').publish('1'))
@@ -63,7 +63,7 @@ describe('leave() with topics', () => {
   })
 
   it('reports what it published while it was cut off, and not what was confirmed before', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b, c] = await cluster(net)
     b.topic('before').on('message', () => {})
     await net.settle(a.topic('before').publish('1'))
@@ -77,7 +77,7 @@ describe('leave() with topics', () => {
 
 describe('leave() with user events and queries', () => {
   it('delivers the events of a short job once, also to members that joined after earlier events', async () => {
-    const net = virtualNetwork({ latency: 20 })
+    const net = dataNetwork({ latency: 20 })
     const a = await net.createNode({ name: 'a' })
     for (let i = 0; i < 100; i++) a.sendEvent('old')
     const b = await net.createNode({ name: 'b', join: 'a' })
@@ -99,7 +99,7 @@ describe('leave() with user events and queries', () => {
   })
 
   it('reports the events that it could not gossip', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a] = await cluster(net)
     for (let i = 0; i < 200; i++) a.sendEvent('burst', new Uint8Array(400))
     expect(summary(await net.settle(a.leave({ timeoutMs: 500 })))).toEqual(['event burst timeout'])
@@ -110,7 +110,7 @@ describe('leave() with user events and queries', () => {
   })
 
   it('delivers a query response that is sent just before it', async () => {
-    const net = virtualNetwork({ latency: 20 })
+    const net = dataNetwork({ latency: 20 })
     const [a, b] = await cluster(net)
     b.on('query', (query) => {
       query.respond('stopping')
@@ -128,7 +128,7 @@ describe('leave() with user events and queries', () => {
 
 describe('leave() with requests', () => {
   it('finishes the running handlers and their responses, and reports the others', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await cluster(net)
     b.handle('slow', () => net.sleep(8000).then(() => 'done'))
     b.handle('stuck', () => new Promise(() => {}))
@@ -139,7 +139,7 @@ describe('leave() with requests', () => {
   })
 
   it('sends a large response over a slow link', async () => {
-    const net = virtualNetwork({ bandwidth: { bytesPerSecond: 500_000 } })
+    const net = dataNetwork({ bandwidth: { bytesPerSecond: 500_000 } })
     const [a, b] = await cluster(net)
     b.handle('dump', () => new Uint8Array(3_000_000))
     const call = a.request('b', 'dump')
@@ -151,7 +151,7 @@ describe('leave() with requests', () => {
 
 describe('leave() with best-effort plugins', () => {
   const plugins = [rumor(), gossipsub(), relay()] as const
-  type Node = HearsayNode<typeof plugins>
+  type Node = DataNode<typeof plugins>
   const FEATURES: Record<
     string,
     { listen: (node: Node, listener: () => void) => void; send: (node: Node) => Promise<unknown> }
@@ -167,7 +167,7 @@ describe('leave() with best-effort plugins', () => {
   it.each(Object.entries(FEATURES))(
     'spreads the last %s message of a short job, or reports it',
     async (kind, { listen, send }) => {
-      const net = virtualNetwork({ latency: 20 })
+      const net = dataNetwork({ latency: 20 })
       const nodes = await net.createCluster(3, (i) => ({ name: `n${i}`, plugins }))
       let received = 0
       for (const node of nodes) listen(node, () => received++)
@@ -189,7 +189,7 @@ describe('leave() with best-effort plugins', () => {
   )
 
   it('spreads the Alertmanager state of a short job', async () => {
-    const net = virtualNetwork({ latency: 20 })
+    const net = dataNetwork({ latency: 20 })
     const nodes = await net.createCluster(3, (i) => ({ name: `n${i}`, dialect: 'alertmanager' }))
     const job = await net.createNode({ join: 'n0', dialect: 'alertmanager' })
     job.alertmanager?.share({ key: 'other', data: Uint8Array.of(1) })
@@ -201,7 +201,7 @@ describe('leave() with best-effort plugins', () => {
 
 describe('leave() on the only member of a cluster', () => {
   it('neither waits nor reports messages', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode({ plugins: [rumor(), gossipsub(), relay()] })
     node.sendEvent('x')
     node.aggregate('load').set(1)

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { PnCounter } from '../index.ts'
 import type { AnyPlugin, PluginContext } from '../node/plugin.ts'
-import { virtualNetwork } from '../testing/index.ts'
 import { cache } from '../features/cache/index.ts'
 import { crdt } from '../features/crdt/index.ts'
 import { partition } from '../features/partition/index.ts'
@@ -9,6 +8,7 @@ import { rendezvous } from '../replication/rendezvous/index.ts'
 import { ring } from '../features/ring/index.ts'
 import { singleton } from '../features/singleton/index.ts'
 import { store } from '../features/store/index.ts'
+import { dataNetwork } from '../../../../test/support/data-node.ts'
 
 /** Returns a plugin whose protocols have a version that no other member speaks. */
 function ofOtherVersion<P extends AnyPlugin>(plugin: P): P {
@@ -21,7 +21,7 @@ function ofOtherVersion<P extends AnyPlugin>(plugin: P): P {
 
 describe('beside a live member of another version', () => {
   it('a store gets the records of a member that its search cannot ask', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const other = await net.createNode({ name: 'other', plugins: [ofOtherVersion(rendezvous())] })
     await net.settle((await net.settle(other.store('flags'))).set('color', 'blue'))
     const node = await net.createNode({ name: 'a', join: 'other' })
@@ -32,7 +32,7 @@ describe('beside a live member of another version', () => {
   })
 
   it('a store finds the only holder among more such members than it keeps peers', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const start = (name: string) => net.createNode({ name, join: 'a', plugins: [ofOtherVersion(rendezvous())] })
     const node = await net.createNode({ name: 'a' })
     for (let at = 0; at < 66; at++) await start(`n${at}`)
@@ -46,7 +46,7 @@ describe('beside a live member of another version', () => {
   })
 
   it('a store keeps looking for such a member that opens it later', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode({ name: 'a' })
     const flags = await net.settle(node.store('flags'))
     const other = await net.createNode({ name: 'other', join: 'a', plugins: [ofOtherVersion(rendezvous())] })
@@ -59,10 +59,10 @@ describe('beside a live member of another version', () => {
 
   it.each([
     ['a store', store()],
-    ['a CRDT', crdt(true)],
+    ['a CRDT', crdt()],
     ['a CRDT', rendezvous()],
   ])('%s that cannot sync with it is not ready until it has left', async (kind, plugin) => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const other = await net.createNode({ name: 'other', plugins: [ofOtherVersion(plugin)] })
     const node = await net.createNode({ name: 'a', join: 'other' })
     const replica = kind === 'a store' ? await net.settle(node.store('flags')) : node.crdt('visits', PnCounter)
@@ -72,7 +72,7 @@ describe('beside a live member of another version', () => {
   })
 
   it('a node gives up its keys and its singleton, and takes them back when that member has left', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode({ name: 'a', plugins: [ring(), singleton()] })
     const keys = node.ring('keys', { handle: () => 'served' })
     let isRunning = false
@@ -92,7 +92,7 @@ describe('beside a live member of another version', () => {
   })
 
   it('a cache reloads its entries after maxStaleMs, because it misses that member’s invalidations', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode({ name: 'a', plugins: [cache()] })
     const users = node.cache('users', { maxStaleMs: 5000, coalesce: 'cluster' })
     await net.createNode({ name: 'other', join: 'a', plugins: [ofOtherVersion(ring()), ofOtherVersion(cache())] })
@@ -103,7 +103,7 @@ describe('beside a live member of another version', () => {
   })
 
   it('new nodes form no second majority until that member has left', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const other = await net.createNode({ name: 'other', plugins: [ofOtherVersion(partition({ expected: 1 }))] })
     const node = await net.createNode({ name: 'a', join: 'other', partition: { expected: 1 } })
     await net.advance(30_000)

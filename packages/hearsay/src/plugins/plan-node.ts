@@ -11,6 +11,7 @@ import {
   type DefaultPlugin,
   type DefaultPluginOptions,
   defaultPlugins,
+  missingPlugins,
 } from './default-plugins.ts'
 
 /** The options of `createNode()` that apply on real sockets and in the virtual cluster alike. */
@@ -91,7 +92,8 @@ export function planNode(
   if (settings.strict !== undefined && settings.dialect !== 'serf')
     throw badOption(`strict mode is for clusters of hearsay nodes only: remove dialect "${settings.dialect}"`)
   const defaults = defaultPlugins(options)
-  return { settings: { ...settings, keys }, plugins: [...defaults, ...checkPlugins(options.plugins ?? [], defaults)] }
+  const plugins = [...defaults, ...checkPlugins(options.plugins ?? [], defaults), missingPlugins]
+  return { settings: { ...settings, keys }, plugins }
 }
 
 function checkPlugins(plugins: readonly AnyPlugin[], defaults: readonly AnyPlugin[]): readonly AnyPlugin[] {

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import type { HearsayNode } from '../plugins/plan-node.ts'
 import type * as testing from './index.ts'
+import { store } from '../features/store/index.ts'
 
 /** Fakes everything that Jest's `useFakeTimers()` fakes by default, then loads a fresh copy of the package. */
 async function loadWithFakeTimers(): Promise<typeof testing> {
@@ -20,7 +20,7 @@ function restoreTimers(): void {
 
 /** Exercises membership, topics, queries and stores, and returns what was observed. */
 async function runScenario({ virtualNetwork }: typeof testing): Promise<unknown[]> {
-  const net = virtualNetwork({ seed: 5, loss: 0.05 })
+  const net = virtualNetwork({ seed: 5, loss: 0.05, plugins: [store()] })
   const a = await net.createNode({ name: 'a' })
   const b = await net.createNode({ name: 'b', join: 'a' })
   await net.settle(b.ready)
@@ -30,7 +30,7 @@ async function runScenario({ virtualNetwork }: typeof testing): Promise<unknown[
   await net.settle(a.topic('orders').publish('order 42'))
   const { value } = await net.settle(next)
   const { acked } = await net.settle(a.query('up').summary)
-  const open = (node: HearsayNode) => node.store('config')
+  const open = (node: typeof a) => node.store('config')
   const [here, there] = await net.settle(Promise.all([open(a), open(b)]))
   await net.settle(here.set('level', 'debug'))
   await net.until(() => there.get('level') !== undefined)

@@ -4,16 +4,16 @@ import { rawMessages } from '../../../../test/support/raw-messages.ts'
 import type { Host, NodeHost } from '../host/host.ts'
 import type { Socket, SocketListener } from '../host/network.ts'
 import type { Plugin } from '../node/plugin.ts'
-import type { HearsayNode } from '../plugins/plan-node.ts'
 import { poissonChurn, randomSchedule } from '../sim/index.ts'
-import { MemoryDisk, type VirtualNetwork, virtualNetwork, type VirtualNodeOptions } from './index.ts'
+import { MemoryDisk, type VirtualNodeOptions } from './index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 
 const KEY = new Uint8Array(32).fill(1)
 const exposeHost: Plugin<{ host: Host }> = { name: 'host', setup: ({ host }) => ({ host }) }
-type Node = HearsayNode<[typeof exposeHost]>
+type Node = DataNode<[typeof exposeHost]>
 
 /** Starts the nodes `a` and `b`, which answer `echo` requests. */
-async function pair(net: VirtualNetwork, options: VirtualNodeOptions = {}): Promise<[Node, Node]> {
+async function pair(net: DataNetwork, options: VirtualNodeOptions = {}): Promise<[Node, Node]> {
   net.onNode((node) => node.handle('echo', (payload) => payload))
   const a = await net.createNode({ name: 'a', ...options, plugins: [exposeHost] })
   const b = await net.createNode({ name: 'b', join: 'a', ...options, plugins: [exposeHost] })
@@ -23,26 +23,26 @@ async function pair(net: VirtualNetwork, options: VirtualNodeOptions = {}): Prom
 }
 
 /** Returns the virtual milliseconds until a promise resolves. */
-async function time(net: VirtualNetwork, promise: Promise<unknown>): Promise<number> {
+async function time(net: DataNetwork, promise: Promise<unknown>): Promise<number> {
   const startedAt = net.now
   await net.settle(promise)
   return net.now - startedAt
 }
 
-function hasConverged(net: VirtualNetwork, size: number): boolean {
-  const isComplete = (node: HearsayNode): boolean => node.members().filter((m) => m.status === 'alive').length === size
+function hasConverged(net: DataNetwork, size: number): boolean {
+  const isComplete = (node: DataNode): boolean => node.members().filter((m) => m.status === 'alive').length === size
   return net.nodes.length === size && net.nodes.every(isComplete)
 }
 
 describe('TCP in the virtual cluster', () => {
   it('takes a round trip to connect', async () => {
-    const net = virtualNetwork({ latency: 50 })
+    const net = dataNetwork({ latency: 50 })
     const [, b] = [await net.createNode({ name: 'a' }), await net.createNode()]
     expect(await time(net, b.join('a'))).toBeCloseTo(200, -1)
   })
 
   it('delivers in order despite loss and jitter', async () => {
-    const net = virtualNetwork({ jitterMs: 20 })
+    const net = dataNetwork({ jitterMs: 20 })
     const [a] = await pair(net, { key: KEY })
     net.addLoss(0.1)
     const payload = Uint8Array.from({ length: 300_000 }, (_, i) => i % 251)
@@ -51,14 +51,14 @@ describe('TCP in the virtual cluster', () => {
   })
 
   it('retransmits across a partition, with backoff', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await pair(net)
     net.setTimeout(net.partition([a], [b]), 700)
     expect(await time(net, a.request('b', 'echo'))).toBeCloseTo(200 + 400 + 800, -2)
   })
 
   it('resets and refuses connections after a crash, but leaves them half-open after a power cut', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await pair(net)
     net.crash(b)
     await net.advance(5)
@@ -74,7 +74,7 @@ describe('TCP in the virtual cluster', () => {
   })
 
   it('resets a half-open connection once the machine is back', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await pair(net)
     await net.settle(a.topic('t').ready())
     net.cutPower(b)
@@ -85,7 +85,7 @@ describe('TCP in the virtual cluster', () => {
   })
 
   it('reconnects after a reset', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a] = await pair(net)
     const opened = net.counters.streamsOpened
     net.resetConnections(a)
@@ -95,7 +95,7 @@ describe('TCP in the virtual cluster', () => {
   })
 
   it('sends no more than its buffer to a process that does not read', async () => {
-    const net = virtualNetwork({ sendBufferBytes: 10_000 })
+    const net = dataNetwork({ sendBufferBytes: 10_000 })
     const [a, b] = await pair(net)
     const before = net.counters.streamBytes
     net.pause(b)
@@ -109,7 +109,7 @@ describe('TCP in the virtual cluster', () => {
   })
 
   it('fills the send buffer while a socket is paused, and drains it afterwards', async () => {
-    const net = virtualNetwork({ sendBufferBytes: 1000 })
+    const net = dataNetwork({ sendBufferBytes: 1000 })
     const [a, b] = await pair(net)
     const [sender, receiver] = [(a.host as NodeHost).network, (b.host as NodeHost).network]
     const log: string[] = []
@@ -141,7 +141,7 @@ describe('TCP in the virtual cluster', () => {
   })
 
   it('is limited by the bandwidth, and leaves room for probes', async () => {
-    const net = virtualNetwork({ bandwidth: { bytesPerSecond: 100_000 } })
+    const net = dataNetwork({ bandwidth: { bytesPerSecond: 100_000 } })
     const [a, b] = await pair(net)
     b.handle('upload', () => {})
     expect(await time(net, a.request('b', 'upload', new Uint8Array(400_000)))).toBeCloseTo(4000, -3)
@@ -152,7 +152,7 @@ describe('TCP in the virtual cluster', () => {
     ['udp', 'datagram'],
     ['tcp', 'stream'],
   ] as const)('lets a node notice that only %s is blocked', async (protocol, transport) => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a] = await pair(net)
     net.drop(protocol)
     await net.until(() => a.member('b')?.transports[transport] === 'down', 300_000, 100)
@@ -160,7 +160,7 @@ describe('TCP in the virtual cluster', () => {
   })
 
   it('carries all traffic with transport "tcp"', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a] = await pair(net, { transport: 'tcp', label: 'blue', compress: false })
     await net.advance(10_000)
     expect(a.stats()).toMatchObject({ liveMembers: 2, failedProbes: 0 })
@@ -170,7 +170,7 @@ describe('TCP in the virtual cluster', () => {
 
 describe('datagrams in the virtual cluster', () => {
   it('are lost if they exceed the MTU', async () => {
-    const net = virtualNetwork({ mtu: 300 })
+    const net = dataNetwork({ mtu: 300 })
     const [a, b] = await net.createCluster(2, { plugins: [rawMessages()] })
     for (const size of [10, 400]) a?.raw.send('node-2', { body: new Uint8Array(size) }, 'datagram')
     await net.advance(2000)
@@ -178,7 +178,7 @@ describe('datagrams in the virtual cluster', () => {
   })
 
   it('are corrupted and duplicated, which a node with a key survives', async () => {
-    const net = virtualNetwork({ corruption: 0.1, duplication: 0.3 })
+    const net = dataNetwork({ corruption: 0.1, duplication: 0.3 })
     const [a, b] = await pair(net, { key: KEY })
     await net.advance(60_000)
     expect(net.counters.datagramsDuplicated).toBeGreaterThan(10)
@@ -190,7 +190,7 @@ describe('datagrams in the virtual cluster', () => {
   })
 
   it('can come from another address than the advertised one', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a] = await pair(net, { key: KEY })
     const peers = new Set<string | undefined>()
     a.on('warning', ({ peer }) => peers.add(peer))
@@ -206,7 +206,7 @@ describe('datagrams in the virtual cluster', () => {
 
 describe('slow nodes in the virtual cluster', () => {
   it('delay the response and later requests while a handler blocks', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await pair(net)
     const elapsed: number[] = []
     b.handle('slow', () => {
@@ -220,7 +220,7 @@ describe('slow nodes in the virtual cluster', () => {
   })
 
   it('delay timers, notice the lag and do not blame their peers', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await pair(net)
     const startedAt = b.host.now()
     const timer = new Promise<void>((resolve) => b.host.schedule(10, resolve))
@@ -235,7 +235,7 @@ describe('slow nodes in the virtual cluster', () => {
   })
 
   it('answer late while their messages are held or their CPU is limited', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await pair(net)
     net.setTimeout(net.holdMessages(b), 300)
     expect(await time(net, b.request('a', 'echo'))).toBeCloseTo(302, -1)
@@ -246,7 +246,7 @@ describe('slow nodes in the virtual cluster', () => {
 
 describe('machines in the virtual cluster', () => {
   it('have their own wall clocks, which outlast a restart', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode({ clockOffsetMs: 5000, plugins: [exposeHost] })
     const stopDrift = net.driftClock(node, 100_000)
     await net.advance(1000)
@@ -260,8 +260,8 @@ describe('machines in the virtual cluster', () => {
   })
 
   it('count fast-forwarded time in their timeouts, without lag, and stay paused through it', async () => {
-    const net = virtualNetwork()
-    const [a, b, c] = (await net.createCluster(3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b, c] = (await net.createCluster(3)) as [DataNode, DataNode, DataNode]
     net.crash(b)
     await net.until(() => [a, c].every((node) => node.member(b.name)?.status === 'failed'))
     net.pause(c)
@@ -276,7 +276,7 @@ describe('machines in the virtual cluster', () => {
   })
 
   it('keep acknowledged writes through a power cut, and lose them with the machine', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode()
     const store = await node.store('config', { durable: 'data' })
     await store.set('acknowledged', 'yes')
@@ -292,7 +292,7 @@ describe('machines in the virtual cluster', () => {
   })
 
   it('transfer files, and fail when the disk is full', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await pair(net)
     const text = 'weights '.repeat(50_000)
     net.disk(a).writeFile('/model.bin', text)
@@ -306,7 +306,7 @@ describe('machines in the virtual cluster', () => {
   })
 
   it('rejoin from a snapshot, with the keys from a keyring file', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const disk = new MemoryDisk()
     disk.writeFile('/keyring', JSON.stringify([Buffer.from(KEY).toString('base64')]))
     const a = await net.createNode({ name: 'a', key: KEY })
@@ -319,7 +319,7 @@ describe('machines in the virtual cluster', () => {
   })
 
   it('send and write nothing after a crash', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await pair(net)
     const { streamBytes, datagramBytes } = net.counters
     const request = b.request('a', 'echo')
@@ -333,7 +333,7 @@ describe('machines in the virtual cluster', () => {
   })
 
   it('can be replaced by one with the same name and a new address', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await pair(net)
     const successor = await net.replace(b, { name: 'b' })
     expect(successor.address).not.toBe(b.address)
@@ -343,7 +343,7 @@ describe('machines in the virtual cluster', () => {
 
 describe('fault schedules in the virtual cluster', () => {
   async function run(): Promise<string> {
-    const net = virtualNetwork({ seed: 4, loss: 0.01 })
+    const net = dataNetwork({ seed: 4, loss: 0.01 })
     await net.createCluster(6, { key: KEY })
     expect(hasConverged(net, 6)).toBe(true)
     let restarts = 0
@@ -361,7 +361,7 @@ describe('fault schedules in the virtual cluster', () => {
   })
 
   it('can wait for membership events', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a] = await pair(net)
     const started: [string, string | undefined][] = []
     const at = net.now

@@ -25,7 +25,7 @@ import { DATAGRAM_WIRE, type VirtualMachine, VirtualWorld } from './virtual-mach
 import { VirtualTcp } from './virtual-tcp.ts'
 
 /** Options for {@link virtualNetwork}: the simulator's network model, and the following. */
-export interface VirtualNetworkOptions extends NetworkOptions, Pick<SimOptions, 'trace' | 'serviceMs' | 'driftPpm'> {
+export interface VirtualNetworkOptions<P extends readonly AnyPlugin[] = []> extends NetworkOptions, Pick<SimOptions, 'trace' | 'serviceMs' | 'driftPpm'> {
   /** The seed for all randomness. The same seed reproduces the same run. Default: 1. */
   readonly seed?: number
   /**
@@ -42,6 +42,8 @@ export interface VirtualNetworkOptions extends NetworkOptions, Pick<SimOptions, 
    * `key` or `keyring` gets a common key. Default: `false`.
    */
   readonly strict?: boolean
+  /** Plugins for every node. A node's own `plugins` follow them, or replace those of the same name. Default: none. */
+  readonly plugins?: P
 }
 
 /** The options of a node that describe its machine. */
@@ -63,7 +65,10 @@ export interface VirtualMachineOptions {
 export type VirtualNodeOptions<P extends readonly AnyPlugin[] = []> = PortableNodeOptions<P> & VirtualMachineOptions
 
 /** The type of the node that follows `N` with the options `O`. It keeps the plugins of `N` unless `O` has its own. */
-export type Successor<N, O> = O extends { readonly plugins: infer P extends readonly AnyPlugin[] } ? HearsayNode<P> : N
+export type Successor<N, O, Base = HearsayNode> = O extends { readonly plugins: infer P extends readonly AnyPlugin[] } ? Extended<Base, P> : N
+
+/** A node with the plugins of its network, and its own. */
+type Extended<Base, P extends readonly AnyPlugin[]> = P extends readonly [] ? Base : HearsayNode<P> & Base
 
 /** Options for {@link VirtualNetwork.replace}. */
 export type ReplaceOptions = VirtualNodeOptions<readonly AnyPlugin[]> & {
@@ -108,7 +113,9 @@ const TRIGGER_EVENTS = ['member-joined', 'member-suspected', 'member-refuted', '
  * await net.createNode({ name: 'b', join: 'a' })
  * await net.until(() => a.members().length === 2)
  */
-export function virtualNetwork(options: VirtualNetworkOptions = {}): VirtualNetwork {
+export function virtualNetwork<const P extends readonly AnyPlugin[] = []>(
+  options: VirtualNetworkOptions<P> = {},
+): VirtualNetwork<HearsayNode<P>> {
   return new VirtualNetwork(options)
 }
 
@@ -124,7 +131,7 @@ export function virtualNetwork(options: VirtualNetworkOptions = {}): VirtualNetw
  * net.partition([a], [b])
  * await net.until(() => a.member('b')?.status === 'failed')
  */
-export class VirtualNetwork {
+export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   readonly #sim: Simulation
   readonly #world: VirtualWorld
   readonly #macrotasks = new Macrotasks()
@@ -133,11 +140,13 @@ export class VirtualNetwork {
   readonly #hosts = new WeakMap<object, VirtualHost>()
   readonly #nodeListeners: ((node: HearsayNode, index: number) => void)[] = []
   readonly #isStrict: boolean
+  readonly #plugins: readonly AnyPlugin[]
   #namesUsed = 0
   /** Errors that reject the call that advances time: bugs in protocols, and failed restarts of a fault schedule. */
   readonly #failures: unknown[] = []
 
-  constructor({ regionLatencyMs, strict = false, ...options }: VirtualNetworkOptions) {
+  constructor({ regionLatencyMs, strict = false, plugins = [], ...options }: VirtualNetworkOptions<readonly AnyPlugin[]>) {
+    this.#plugins = plugins
     this.#isStrict = strict
     const { seed = 1, trace = 'hash', serviceMs, driftPpm = 0, mtu, sendBufferBytes = 262_144, ...network } = options
     const regionOf = (index: number): string | undefined => this.#processes[index]?.options.region
@@ -180,8 +189,8 @@ export class VirtualNetwork {
   }
 
   /** The nodes that have started and are not closed, in the order in which their machines were created. */
-  get nodes(): readonly HearsayNode[] {
-    return this.#processes.flatMap(({ node }) => (node === undefined || node.isClosed ? [] : [node]))
+  get nodes(): readonly Node[] {
+    return this.#processes.flatMap(({ node }) => (node === undefined || node.isClosed ? [] : [node as Node]))
   }
 
   /** The key pair of the operator that issues this network's certificates. Real nodes cannot use it. */
@@ -215,8 +224,8 @@ export class VirtualNetwork {
    */
   async createNode<const P extends readonly AnyPlugin[] = []>(
     options: VirtualNodeOptions<P> = {},
-  ): Promise<HearsayNode<P>> {
-    return (await this.#start(undefined, options)) as HearsayNode<P>
+  ): Promise<Extended<Node, P>> {
+    return (await this.#start(undefined, options)) as Extended<Node, P>
   }
 
   /**
@@ -231,9 +240,9 @@ export class VirtualNetwork {
   async createCluster<const P extends readonly AnyPlugin[] = []>(
     size: number,
     options: VirtualNodeOptions<P> | ((position: number) => VirtualNodeOptions<P>) = {},
-  ): Promise<HearsayNode<P>[]> {
+  ): Promise<Extended<Node, P>[]> {
     integer(size, 0, 'size')
-    const nodes: HearsayNode<P>[] = []
+    const nodes: Extended<Node, P>[] = []
     for (let i = 0; i < size; i++)
       nodes.push(await this.createNode(typeof options === 'function' ? options(i) : options))
     const processes = nodes.map((node) => this.#processes[this.indexOf(node)] as Process)
@@ -250,8 +259,8 @@ export class VirtualNetwork {
    * @example
    * net.onNode((node) => node.on('fail', (member) => console.log(`${node.name}: ${member.name} failed`)))
    */
-  onNode(listener: (node: HearsayNode, index: number) => void): void {
-    this.#nodeListeners.push(listener)
+  onNode(listener: (node: Node, index: number) => void): void {
+    this.#nodeListeners.push((node, index) => listener(node as Node, index))
   }
 
   /**
@@ -270,9 +279,9 @@ export class VirtualNetwork {
    * @example
    * net.nodeAt(0)?.sendEvent('deploy')
    */
-  nodeAt(index: number): HearsayNode | undefined {
+  nodeAt(index: number): Node | undefined {
     const node = this.#processes[index]?.node
-    return node?.isClosed === false ? node : undefined
+    return node?.isClosed === false ? (node as Node) : undefined
   }
 
   /**
@@ -618,9 +627,9 @@ export class VirtualNetwork {
   async restart<N extends BaseNode, const O extends AnyNodeOptions = object>(
     node: N,
     options?: O,
-  ): Promise<Successor<N, O>> {
+  ): Promise<Successor<N, O, Node>> {
     const { machine } = this.#hostOf(node)
-    return (await this.#start(machine, { ...this.#optionsOf(machine), ...options })) as Successor<N, O>
+    return (await this.#start(machine, { ...this.#optionsOf(machine), ...options })) as Successor<N, O, Node>
   }
 
   /**
@@ -634,14 +643,14 @@ export class VirtualNetwork {
   async replace<N extends BaseNode, const O extends ReplaceOptions = object>(
     node: N,
     replacement?: O,
-  ): Promise<Successor<N, O>> {
+  ): Promise<Successor<N, O, Node>> {
     const { keepAddress, ...options }: ReplaceOptions = replacement ?? {}
     const { machine } = this.#hostOf(node)
     const { name: _, ...inherited } = this.#optionsOf(machine)
     this.cutPower(node)
     const target = keepAddress === true ? machine : undefined
     const fresh = target && { disk: new MemoryDisk(() => machine.wallClock()), clockOffsetMs: 0 }
-    return (await this.#start(target, { ...inherited, ...fresh, ...options })) as Successor<N, O>
+    return (await this.#start(target, { ...inherited, ...fresh, ...options })) as Successor<N, O, Node>
   }
 
   /**
@@ -671,7 +680,7 @@ export class VirtualNetwork {
   #start(existing: VirtualMachine | undefined, all: AnyNodeOptions): Promise<HearsayNode> {
     const { disk, clockOffsetMs, ...given } = all
     const options = { ...given, name: given.name ?? `node-${this.#namesUsed + 1}` }
-    const plan = this.#plan({ ...all, name: options.name })
+    const plan = this.#plan({ ...all, name: options.name, plugins: this.#withSharedPlugins(all.plugins) })
     assertNotAborted(options.signal)
     const source = options.sourceAddress === undefined ? undefined : this.#world.parseSource(options.sourceAddress)
     const offsetMs = finite(clockOffsetMs ?? existing?.clockOffsetMs ?? 0, 'clockOffsetMs')
@@ -684,6 +693,11 @@ export class VirtualNetwork {
     this.#world.route(machine.source, machine)
     machine.simNode.restart((env) => this.#createProcess(machine, env, options).host.layer)
     return this.#run(this.#processes[machine.simNode.index] as Process, plan)
+  }
+
+  #withSharedPlugins(own: readonly AnyPlugin[] = []): readonly AnyPlugin[] {
+    if (this.#plugins.length === 0) return own // `planNode()` reports a value that is not a list
+    return [...this.#plugins.filter(({ name }) => !own.some((plugin) => plugin.name === name)), ...own]
   }
 
   #plan(options: AnyNodeOptions): NodePlan {

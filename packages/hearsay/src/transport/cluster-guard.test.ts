@@ -1,21 +1,21 @@
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode } from '../index.ts'
 import { catalog } from '../plugins/index.ts'
-import { type VirtualNetwork, type VirtualNetworkOptions, virtualNetwork } from '../testing/index.ts'
+import type { VirtualNetworkOptions } from '../testing/index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 
 const key = new Uint8Array(32).fill(7)
 const CODE = 'ERR_FOREIGN_CLUSTER'
 const inside = (datacenter: string) => ({ key, plugins: [catalog({ datacenter })] })
-const names = (node: HearsayNode): string[] =>
+const names = (node: DataNode): string[] =>
   node
     .members()
     .filter(({ status }) => status === 'alive')
     .map(({ name }) => name)
     .sort()
-const codes = (node: HearsayNode): string[] => node.findings().map(({ code }) => code)
+const codes = (node: DataNode): string[] => node.findings().map(({ code }) => code)
 
 /** Returns a list of the user events, joins and warnings that a node sees from now on. */
-function observe(node: HearsayNode): string[] {
+function observe(node: DataNode): string[] {
   const seen: string[] = []
   node.on('event', ({ name }) => seen.push(`event ${name}`))
   node.on('join', ({ name }) => seen.push(`join ${name}`))
@@ -24,7 +24,7 @@ function observe(node: HearsayNode): string[] {
 }
 
 async function start(options: VirtualNetworkOptions = {}, transport: 'udp+tcp' | 'tcp' = 'udp+tcp') {
-  const net: VirtualNetwork = virtualNetwork(options)
+  const net: DataNetwork = dataNetwork(options)
   const create = (name: string, join: string[]) =>
     net.createNode({ name, join, transport, ...inside(name.replace(/-\d$/, '')) })
   const [prod, prod2] = [await create('prod-1', []), await create('prod-2', ['prod-1'])]
@@ -137,7 +137,7 @@ it.each([
   ['a', undefined, key],
   [undefined, 'b', undefined],
 ])('nodes with the labels %s and %s both report the mismatch', async (ours, theirs, sharedKey) => {
-  const net = virtualNetwork()
+  const net = dataNetwork()
   const a = await net.createNode({ label: ours, key: sharedKey })
   const b = await net.createNode({ label: theirs, key: sharedKey })
   const seen = [observe(a), observe(b)]

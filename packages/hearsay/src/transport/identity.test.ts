@@ -1,12 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { rawMessages } from '../../../../test/support/raw-messages.ts'
-import type { HearsayNode } from '../plugins/plan-node.ts'
-import { type VirtualNetwork, virtualNetwork } from '../testing/index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 
 const FILE = 'x'.repeat(2 ** 20)
 
 /** Shares a file on one node, and returns the size of the copy that another node fetches. */
-async function transfer(net: VirtualNetwork, from: HearsayNode, to: HearsayNode): Promise<number | undefined> {
+async function transfer(net: DataNetwork, from: DataNode, to: DataNode): Promise<number | undefined> {
   net.disk(from).writeFile('/file', FILE)
   const { id } = await net.settle(from.share('/file'))
   await net.settle(to.fetch(id, '/copy'))
@@ -15,19 +14,19 @@ async function transfer(net: VirtualNetwork, from: HearsayNode, to: HearsayNode)
 
 describe('a member is identified by its instance, not by an address', () => {
   it('replicates stores and files between nodes whose packets come from another address', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await net.createCluster(3, (i) => ({ sourceAddress: `192.168.0.${i + 1}:${40_000 + i}` }))
     const stores = await net.settle(Promise.all(nodes.map((node) => node.store('s'))))
     await net.settle(Promise.all(stores.map((store, i) => store.set(`key-${i}`, 'v'))))
     await net.until(() => stores.every((store) => [...store.entries('')].length === 3), 30_000)
-    expect(await transfer(net, nodes[0] as HearsayNode, nodes[1] as HearsayNode)).toBe(FILE.length)
+    expect(await transfer(net, nodes[0] as DataNode, nodes[1] as DataNode)).toBe(FILE.length)
     expect(nodes.map((node) => node.stats().dropped)).toEqual([{}, {}, {}])
   })
 
   it('keeps serving a new name on an old address after the old name has failed', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await net.createCluster(4, (i) => ({ name: ['a', 'b', 'c', 'old'][i] as string }))
-    const [a, old] = [nodes[0], nodes[3]] as [HearsayNode, HearsayNode]
+    const [a, old] = [nodes[0], nodes[3]] as [DataNode, DataNode]
     const [storeOfA] = await net.settle(Promise.all([a.store('s'), ...nodes.slice(1).map((node) => node.store('s'))]))
     await net.advance(2000)
     const fresh = await net.replace(old, { name: 'new', keepAddress: true })
@@ -40,7 +39,7 @@ describe('a member is identified by its instance, not by an address', () => {
   })
 
   it('does not deliver to a successor what was sent to its predecessor', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const options = { plugins: [rawMessages()], broadcasts: false } as const
     const a = await net.createNode({ ...options, name: 'a' })
     const b = await net.createNode({ ...options, name: 'b', join: 'a' })
@@ -56,7 +55,7 @@ describe('a member is identified by its instance, not by an address', () => {
   })
 
   it('sends nothing to a failed member, and holds its messages until it has refuted the failure', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const options = { plugins: [rawMessages()], broadcasts: false } as const
     const a = await net.createNode({ ...options, name: 'a' })
     const b = await net.createNode({ ...options, name: 'b', join: 'a' })
@@ -76,7 +75,7 @@ describe('a member is identified by its instance, not by an address', () => {
   })
 
   it('accepts the messages of a newcomer that gossip has not announced yet', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const options = { plugins: [rawMessages()], broadcasts: false } as const
     const a = await net.createNode({ ...options, name: 'a' })
     const b = await net.createNode({ ...options, name: 'b', join: 'a' })

@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest'
 import { rawMessages } from '../../../../test/support/raw-messages.ts'
 import { GCounter } from '../index.ts'
 import { cache, catalog, ring } from '../plugins/index.ts'
-import { virtualNetwork } from '../testing/index.ts'
 import type { VirtualNetworkOptions, VirtualNodeOptions } from '../testing/virtual-network.ts'
+import { dataNetwork } from '../../../../test/support/data-node.ts'
 
 const KEY = new Uint8Array(32).fill(1)
 
 async function cluster(size: number, network: VirtualNetworkOptions = {}, options: VirtualNodeOptions = {}) {
-  const net = virtualNetwork({ latency: 2, ...network })
+  const net = dataNetwork({ latency: 2, ...network })
   const plugins = [rawMessages()] as const
   const nodes = await net.createCluster(size, (i) => ({ key: KEY, ...options, name: `n${i}`, plugins }))
   type Node = (typeof nodes)[number]
@@ -213,7 +213,7 @@ describe('a healthy link', () => {
 
 describe('every feature', () => {
   it('works between two members whose link is broken', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await net.createCluster(5, { plugins: [ring(), cache(), catalog()] })
     const [a, e] = [nodes[0], nodes[4]] as [(typeof nodes)[number], (typeof nodes)[number]]
     const [heard, loads] = [[] as unknown[], [] as unknown[]]

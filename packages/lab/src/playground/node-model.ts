@@ -1,5 +1,5 @@
 import type { HearsayNode } from 'hearsay'
-import { HearsayError, type Plugin, type PluginContext, ring, type RingApi } from 'hearsay/plugins'
+import { HearsayError, type Plugin, type PluginContext, ring, type RingApi, store, type StoreApi } from 'hearsay/plugins'
 import { type VirtualNetwork, virtualNetwork, type VirtualNodeOptions } from 'hearsay/testing'
 import { type Simulation, SWIM_TAGS } from 'hearsay/unstable'
 import { nodeName } from '../layers/membership.ts'
@@ -14,7 +14,7 @@ type Settings = Readonly<Record<'probeIntervalMs' | 'indirectChecks' | 'suspicio
   Readonly<Partial<Record<'partitionGuard' | 'quarantine' | 'stormControl', boolean>>>
 
 /** A node of the playground. Only the `ring` protocol installs the plugin behind `ring()`. */
-export type PlaygroundNode = HearsayNode & RingApi
+export type PlaygroundNode = HearsayNode & RingApi & StoreApi
 
 const LIFEGUARD = ['localHealth', 'dynamicSuspicion', 'buddySystem', 'nacks']
 const EXTENSIONS = [
@@ -219,6 +219,7 @@ export class NodeModel implements Model {
       reputation: features.quarantine ?? true,
       plugins: [
         { name: 'playground', isInternal: true, setup },
+        store(),
         ...(run.protocol === 'ring' ? [ring() as Plugin] : []),
       ],
       ...(features.stormControl === false && { storm: false }),

@@ -45,14 +45,14 @@ export class SimulatedNetwork extends NetworkClock implements StudyNetwork {
   }
 
   createNode<const P extends readonly AnyPlugin[] = []>(options: StudyNodeOptions<P> = {}): Promise<HearsayNode<P>> {
-    return this.virtual.createNode(options)
+    return this.virtual.createNode(options) as Promise<HearsayNode<P>>
   }
 
   createCluster<const P extends readonly AnyPlugin[] = []>(
     size: number,
     options: (index: number) => StudyNodeOptions<P> = () => ({}),
   ): Promise<HearsayNode<P>[]> {
-    return this.virtual.createCluster(size, options)
+    return this.virtual.createCluster(size, options) as Promise<HearsayNode<P>[]>
   }
 
   crash(node: BaseNode): void {

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError } from 'hearsay-common'
 import type { HealingReport } from '../../../../packages/hearsay/src/features/partition/partition-api.ts'
 import type { ReplicatedStore } from '../../../../packages/hearsay/src/features/store/replicated-store.ts'
-import { createNode } from '../../../../packages/hearsay/src/platform/create-node.ts'
+import { createDataNode } from '../../../support/data-node.ts'
 
 /** The configuration of a writer process. */
 export interface WriterPlan {
@@ -30,7 +30,7 @@ const KEY = Buffer.alloc(32, 1).toString('base64')
 /** Writes periodically until SIGUSR2, and reports when writes start or stop being accepted. */
 export async function runWriter({ name, address, join, members }: WriterPlan): Promise<void> {
   const partition = { expected: members, policy: 'read-only-minority' } as const
-  const node = await createNode({ name, bind: address, join, key: KEY, partition })
+  const node = await createDataNode({ name, bind: address, join, key: KEY, partition })
   const store = await node.store('orders', { policy: 'read-only-minority' })
   const printFailed = (): void => {
     const failed = node.members().filter(({ status }) => status === 'failed')

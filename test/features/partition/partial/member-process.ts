@@ -7,17 +7,17 @@ import { Server } from 'socket.io'
 import { io as connect } from 'socket.io-client'
 import { serveParent } from '../../../../bench/support/forked-process.ts'
 import { createAdapter } from '../../../../packages/hearsay/src/adapters/socket-io/index.ts'
-import { createNode } from '../../../../packages/hearsay/src/index.ts'
 import { cache, ring, singleton } from '../../../../packages/hearsay/src/plugins/index.ts'
 import { monotonicNow } from '../../../e2e/chaos/history.ts'
 import { type Command, FEATURES, type Feature, type Interval, KEYS, NAMES, type Observations } from './observations.ts'
+import { createDataNode } from '../../../support/data-node.ts'
 
 const STEP_MS = 200
 const SAMPLE_MS = 50
 const TIMEOUT_MS = 60_000
 
 const [name = '', host = '', seed = ''] = process.argv.slice(2)
-const node = await createNode({
+const node = await createDataNode({
   name,
   bind: `${host}:7946`,
   join: seed,

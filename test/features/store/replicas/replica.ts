@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises'
-import { createNode } from '../../../../packages/hearsay/src/platform/create-node.ts'
 import type { ReplicatedStore } from '../../../../packages/hearsay/src/features/store/replicated-store.ts'
 import type { StoreInfo } from '../../../../packages/hearsay/src/features/store/store-api.ts'
 import { waitUntil } from '../../../support/wait-until.ts'
 import { keyOf, valueOf, type WriteRange } from './written.ts'
+import { createDataNode } from '../../../support/data-node.ts'
 
 /** The parameters of one replica process. */
 export interface ReplicaPlan {
@@ -45,7 +45,7 @@ export async function runReplica(plan: ReplicaPlan): Promise<void> {
   const stop = new AbortController()
   process.once('SIGUSR2', () => stop.abort())
   report({ type: 'up' })
-  const node = await createNode({ name: plan.name, bind: plan.address, join: plan.join, tags: { [FETCHING]: 'yes' } })
+  const node = await createDataNode({ name: plan.name, bind: plan.address, join: plan.join, tags: { [FETCHING]: 'yes' } })
   const store = await node.store('orders', { durable: plan.folder })
   process.once(
     'SIGTERM',

@@ -3,9 +3,9 @@ const assert = require('node:assert/strict')
 const { once } = require('node:events')
 const { runInNewContext } = require('node:vm')
 
-exports.exercise = async function exercise({ createNode, LwwMap }, { virtualNetwork }) {
-  const a = await createNode({ name: 'a', bind: '127.0.0.1:0' })
-  const b = await createNode({ name: 'b', bind: '127.0.0.1:0', join: a.address })
+exports.exercise = async function exercise({ createNode, LwwMap }, { virtualNetwork }, { crdt }) {
+  const a = await createNode({ name: 'a', bind: '127.0.0.1:0', plugins: [crdt()] })
+  const b = await createNode({ name: 'b', bind: '127.0.0.1:0', join: a.address, plugins: [crdt()] })
   try {
     await b.ready
     const [publisher, subscriber] = [a.topic('orders'), b.topic('orders')]

@@ -1,15 +1,16 @@
 // Run by Jest with its default configuration.
 const hearsay = require('hearsay')
+const plugins = require('hearsay/plugins')
 const testing = require('hearsay/testing')
 const { exercise } = require('./app.cjs')
 
 afterEach(() => jest.useRealTimers())
 
-test('nodes work on real sockets and in virtual time', () => exercise(hearsay, testing), 30_000)
+test('nodes work on real sockets and in virtual time', () => exercise(hearsay, testing, plugins), 30_000)
 
 test('virtual time advances under fake timers', async () => {
   jest.useFakeTimers()
-  const net = testing.virtualNetwork()
+  const net = testing.virtualNetwork({ plugins: [plugins.crdt()] })
   const a = await net.createNode({ name: 'a' })
   const b = await net.createNode({ name: 'b', join: 'a' })
   await net.advance(2000)

@@ -7,7 +7,8 @@ const print = ({ code, message }) => console.log(code, message)
 
 for (const load of [(name) => import(name), async (name) => require(name)]) {
   const { createNode } = await load('hearsay')
-  const node = await createNode({ name: 'a', bind: '127.0.0.1:0' })
+  const { store } = await load('hearsay/plugins')
+  const node = await createNode({ name: 'a', bind: '127.0.0.1:0', plugins: [store()] })
   await node.store('settings', { durable: mkdtempSync('data-') }).catch(print)
   await node.close()
   await load('hearsay/yjs').then(({ YjsDocument }) => YjsDocument.kind, print)

@@ -8,6 +8,6 @@ const modules = [
 ]
 modules.push(require('hearsay/bentocache'), require('hearsay/graphql-subscriptions'), require('hearsay/grpc'))
 
-void exercise(require('hearsay'), require('hearsay/testing')).then(() => {
+void exercise(require('hearsay'), require('hearsay/testing'), require('hearsay/plugins')).then(() => {
   if (modules.every((module) => Object.keys(module).length > 0)) console.log('ok')
 })

@@ -17,7 +17,7 @@ type Task = Parameters<ShardingNode['singleton']>[1]
 
 /** Changes each ring that is opened from now on. */
 function wrapRings(node: HearsayNode, change: (ring: Ring, options: RingOptions) => unknown): void {
-  wrap(node as ShardingNode, 'ring', (open, name, options = {}) => {
+  wrap(node as typeof node & ShardingNode, 'ring', (open, name, options = {}) => {
     const ring = open(name, options)
     change(ring, options)
     return ring
@@ -26,12 +26,12 @@ function wrapRings(node: HearsayNode, change: (ring: Ring, options: RingOptions)
 
 /** Changes the options of each ring that is opened from now on. */
 function changeRingOptions(node: HearsayNode, change: (options: RingOptions) => RingOptions): void {
-  wrap(node as ShardingNode, 'ring', (open, name, options = {}) => open(name, change(options)))
+  wrap(node as typeof node & ShardingNode, 'ring', (open, name, options = {}) => open(name, change(options)))
 }
 
 /** Changes the task of each singleton that is started from now on. */
 function changeTasks(node: HearsayNode, change: (task: Task) => Task): void {
-  wrap(node as ShardingNode, 'singleton', (start, name, task, options) => start(name, change(task), options))
+  wrap(node as typeof node & ShardingNode, 'singleton', (start, name, task, options) => start(name, change(task), options))
 }
 
 /** As in hearsay 0.2.0, a member that has not answered within the handoff timeout is taken to have agreed. */
@@ -48,7 +48,7 @@ function takeTimeoutForConsent(): () => void {
 /** Drops `requireQuorum`, so that each side of a partition serves everything. */
 function ignoreQuorum(node: HearsayNode): void {
   changeRingOptions(node, (options) => ({ ...options, requireQuorum: false }))
-  wrap(node as ShardingNode, 'singleton', (start, name, task) => start(name, task))
+  wrap(node as typeof node & ShardingNode, 'singleton', (start, name, task) => start(name, task))
 }
 
 /** At least one bug for each checker of the ring, the singleton and the cache. */
@@ -133,7 +133,7 @@ export const SHARDING_BUGS: readonly PlantedBug[] = [
     checker: 'no stale fill',
     plan: planWith('late subscriber', 30, { workload: 'sharding', seed: 2 }),
     tamper: (node) =>
-      wrap(node as ShardingNode, 'cache', (open, name) => {
+      wrap(node as typeof node & ShardingNode, 'cache', (open, name) => {
         const cache = open(name)
         // The value is loaded before the cache knows of the load, so an invalidation cannot revoke it.
         wrap(cache, 'wrap', async (read, key, load, options) => {
@@ -146,6 +146,6 @@ export const SHARDING_BUGS: readonly PlantedBug[] = [
   {
     checker: 'stale reads are bounded',
     plan: PARTITION,
-    tamper: (node) => wrap(node as ShardingNode, 'cache', (open, name) => open(name, { maxStaleMs: 60 * SECOND })),
+    tamper: (node) => wrap(node as typeof node & ShardingNode, 'cache', (open, name) => open(name, { maxStaleMs: 60 * SECOND })),
   },
 ]

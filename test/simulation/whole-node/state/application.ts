@@ -1,13 +1,5 @@
 import { randomInt, sampleItems } from 'hearsay-common'
-import {
-  BoundedCounter,
-  type Gauge,
-  type HearsayNode,
-  type ReplicatedValue,
-  type SharedPayload,
-  Stock,
-} from '../../../../packages/hearsay/src/index.ts'
-import type { VirtualNetwork } from '../../../../packages/hearsay/src/testing/index.ts'
+import { BoundedCounter, type Gauge, type ReplicatedValue, type SharedPayload, Stock } from '../../../../packages/hearsay/src/index.ts'
 import type { Fetch, History, Payload, Process, StateView, Track } from '../history.ts'
 import { pick, type Plan, randomStream, SECOND, uses } from '../plan.ts'
 import { CRDTS, openCrdt } from './crdts.ts'
@@ -15,6 +7,7 @@ import { hadDiskFault, isDiskError } from './disk-faults.ts'
 import { type Contents, DURABLE, isDurable, type Reading } from './ledger.ts'
 import type { Operation, Replica } from './replica.ts'
 import { openStore } from './stores.ts'
+import type { DataNetwork, DataNode } from '../../../support/data-node.ts'
 
 /** The CRDTs of a run that is mainly about messages. */
 const FEW_CRDTS = ['pn-counter', 'or-set']
@@ -34,9 +27,9 @@ type Escrow = Pick<ReplicatedValue<Stock | BoundedCounter>, 'name' | 'value' | '
 export class StateApplication {
   /** How far the machine's clock is ahead. */
   clockErrorMs = 0
-  readonly #net: VirtualNetwork
+  readonly #net: DataNetwork
   readonly #history: History
-  readonly #node: HearsayNode
+  readonly #node: DataNode
   readonly #process: Process
   readonly #track: Track
   readonly #stores: Replica[] = []
@@ -44,7 +37,7 @@ export class StateApplication {
   readonly #escrows: Escrow[] = []
   #gauge: Gauge | undefined
 
-  constructor(net: VirtualNetwork, history: History, node: HearsayNode, process: Process, track: Track) {
+  constructor(net: DataNetwork, history: History, node: DataNode, process: Process, track: Track) {
     this.#net = net
     this.#history = history
     this.#node = node

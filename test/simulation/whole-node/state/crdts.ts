@@ -1,25 +1,10 @@
 import { randomInt } from 'hearsay-common'
 import { YjsDocument } from '../../../../packages/hearsay/src/adapters/yjs/index.ts'
-import {
-  type Crdt,
-  type CrdtState,
-  DdSketch,
-  Flag,
-  GCounter,
-  type HearsayNode,
-  HyperLogLog,
-  LwwMap,
-  LwwRegister,
-  MvRegister,
-  OrMap,
-  OrSet,
-  PnCounter,
-  type ReplicatedValue,
-  TopK,
-} from '../../../../packages/hearsay/src/index.ts'
+import { type Crdt, type CrdtState, DdSketch, Flag, GCounter, HyperLogLog, LwwMap, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, type ReplicatedValue, TopK } from '../../../../packages/hearsay/src/index.ts'
 import { pick } from '../plan.ts'
 import { type Contents, isDurable } from './ledger.ts'
 import type { Choice, Operation, Replica } from './replica.ts'
+import type { DataNode } from '../../../support/data-node.ts'
 
 /** How to read and update one type. Every update is recognizable in a read, even in a counter. */
 interface Usage<Api> {
@@ -38,7 +23,7 @@ const MAX_ITEMS = 200
 const MAP_KEYS = 6
 
 function define<S extends CrdtState<S>, Api>(type: Crdt<S, Api>, usage: Usage<Api>) {
-  return async (node: HearsayNode, name: string): Promise<Replica> => {
+  return async (node: DataNode, name: string): Promise<Replica> => {
     const handle = await openCrdt(node, name, type)
     return {
       name,
@@ -52,7 +37,7 @@ function define<S extends CrdtState<S>, Api>(type: Crdt<S, Api>, usage: Usage<Ap
 
 /** Opens a CRDT, in a folder if its name says so. */
 export async function openCrdt<S extends CrdtState<S>, Api>(
-  node: HearsayNode,
+  node: DataNode,
   name: string,
   type: Crdt<S, Api>,
 ): Promise<ReplicatedValue<Api>> {
@@ -60,7 +45,7 @@ export async function openCrdt<S extends CrdtState<S>, Api>(
 }
 
 /** Opens a replica of each CRDT type that is not an escrow counter. */
-export const CRDTS: Readonly<Record<string, (node: HearsayNode, name: string) => Promise<Replica>>> = {
+export const CRDTS: Readonly<Record<string, (node: DataNode, name: string) => Promise<Replica>>> = {
   'g-counter': define(GCounter, {
     read: ({ value }) => setOf(digitsOf(value, 2)),
     choose: (counter, { count }) => (count < MAX_DIGITS ? add(count, () => counter.add(2 ** count)) : undefined),

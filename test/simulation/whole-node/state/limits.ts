@@ -1,6 +1,7 @@
-import { type HearsayNode, LwwMap } from '../../../../packages/hearsay/src/index.ts'
+import { LwwMap } from '../../../../packages/hearsay/src/index.ts'
 import type { Cluster } from '../cluster.ts'
 import { SECOND } from '../plan.ts'
+import type { DataNode } from '../../../support/data-node.ts'
 
 /** The documented defaults, and a small `maxKeys`. */
 const MAX_KEY_BYTES = 512
@@ -13,7 +14,7 @@ const PAYLOAD_BYTES = 70_000
 const REPLICATION_MS = 30 * SECOND
 
 /** Tries calls at and over the limits of one feature, on one node, and watches another. */
-type Trial = (prober: Prober, writer: HearsayNode, reader: HearsayNode, name: string) => Promise<void>
+type Trial = (prober: Prober, writer: DataNode, reader: DataNode, name: string) => Promise<void>
 
 /** Records the outcome of calls at and over a limit. */
 export class Prober {
@@ -24,7 +25,7 @@ export class Prober {
   }
 
   /** Returns whether a node has a file. */
-  has(node: HearsayNode, path: string): boolean {
+  has(node: DataNode, path: string): boolean {
     return this.#cluster.net.disk(node).readFile(path) !== undefined
   }
 

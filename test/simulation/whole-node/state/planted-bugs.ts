@@ -1,7 +1,8 @@
-import type { HearsayNode, ReplicatedStore } from '../../../../packages/hearsay/src/index.ts'
+import type { ReplicatedStore } from '../../../../packages/hearsay/src/index.ts'
 import type { PlantedBug } from '../cluster.ts'
 import { type Plan, planWith, SECOND } from '../plan.ts'
 import { wrap } from '../wrap.ts'
+import type { DataNode } from '../../../support/data-node.ts'
 
 const STATE = { workload: 'state', nodes: 2 } as const
 const SHORT_JOBS = planWith('short jobs', 0, STATE)
@@ -12,7 +13,7 @@ const LIMITS = planWith('limits', 0, { ...STATE, workload: 'mixed' })
 const FULL_DISK = planWith('full disk', 10, STATE)
 
 /** Changes each store that is opened from now on. */
-function wrapStores(node: HearsayNode, change: (store: ReplicatedStore) => unknown): void {
+function wrapStores(node: DataNode, change: (store: ReplicatedStore) => unknown): void {
   wrap(node, 'store', async (open, name, options) => {
     const store = await open(name, options)
     await change(store)
@@ -21,7 +22,7 @@ function wrapStores(node: HearsayNode, change: (store: ReplicatedStore) => unkno
 }
 
 /** Gives the `take()` of each escrow counter a fixed result. */
-function fixSales(node: HearsayNode, granted: boolean): void {
+function fixSales(node: DataNode, granted: boolean): void {
   const open = node.crdt.bind(node) as (...args: unknown[]) => { value: object } | Promise<{ value: object }>
   Object.assign(node, {
     async crdt(...args: unknown[]) {

@@ -1,8 +1,9 @@
 import { randomInt } from 'hearsay-common'
-import type { HearsayNode, ReplicatedStore, StoredEntry } from '../../../../packages/hearsay/src/index.ts'
+import type { ReplicatedStore, StoredEntry } from '../../../../packages/hearsay/src/index.ts'
 import { DAY, HOUR, pick, SECOND } from '../plan.ts'
 import { type Contents, isDurable, type Update } from './ledger.ts'
 import type { Choice, Operation, Replica } from './replica.ts'
+import type { DataNode } from '../../../support/data-node.ts'
 
 /** The prefix of the keys that keep all concurrent values. */
 const ALL = 'all/'
@@ -10,7 +11,7 @@ const HOT_KEYS = 3
 const TTLS_MS = [2 * SECOND, 20 * SECOND, HOUR, 10 * DAY, 45 * DAY]
 
 /** Opens a store with both conflict policies. */
-export async function openStore(node: HearsayNode, name: string): Promise<Replica> {
+export async function openStore(node: DataNode, name: string): Promise<Replica> {
   const store = await node.store(name, { conflicts: { [ALL]: 'all' }, ...(isDurable(name) && { durable: name }) })
   const { quarantine } = store
   return {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createKeyPair, createNode, issueCertificate, type StrictOptions, verifyProof } from 'hearsay'
 import { afterAll, describe, expect, it } from 'vitest'
+import { store } from 'hearsay/plugins'
 import { evidenceAttacker } from '../../../../../test/simulation/byzantine/evidence.ts'
 import { runCli } from '../../../../../test/support/run-cli.ts'
 import type { ProgramResult } from '../../../../../test/support/run-program.ts'
@@ -136,14 +137,14 @@ describe('in strict mode', () => {
   })
 
   it('the agent shares a JSON store without a warning, and hearsay store shows the writers', async () => {
-    await using writer = await createNode({ ...identity('writer'), key: await currentKey(), join: agent.node.address })
+    await using writer = await createNode({ ...identity('writer'), plugins: [store()], key: await currentKey(), join: agent.node.address })
     const [theirs, ours] = [await writer.store('prices', { codec: 'json' }), await agent.store('prices')]
     await theirs.set('acme', 7)
     await waitUntil('the agent has the key', () => ours.get('acme') !== undefined)
     expect([...writer.findings(), ...agent.node.findings()].map(({ code }) => code)).not.toContain('ERR_STORE_SETTINGS')
-    const store = (...args: string[]): Promise<ProgramResult> => hearsay('store', ...args, '--store', 'prices')
-    expect(await store('get', 'acme')).toEqual({ code: 0, stdout: '7', stderr: 'written by writer\n' })
-    expect((await store('ls')).stdout).toMatch(/^acme\t.*\t7\twriter\n$/)
-    expect((await store('watch', '--since', '0', '--count', '1')).stdout).toMatch(/\tset\t7\twriter\n$/)
+    const command = (...args: string[]): Promise<ProgramResult> => hearsay('store', ...args, '--store', 'prices')
+    expect(await command('get', 'acme')).toEqual({ code: 0, stdout: '7', stderr: 'written by writer\n' })
+    expect((await command('ls')).stdout).toMatch(/^acme\t.*\t7\twriter\n$/)
+    expect((await command('watch', '--since', '0', '--count', '1')).stdout).toMatch(/\tset\t7\twriter\n$/)
   })
 })

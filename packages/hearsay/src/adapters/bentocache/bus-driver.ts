@@ -1,12 +1,12 @@
 import { errorMessage, HearsayError } from 'hearsay-common'
 import type { CacheApi } from '../../features/cache/index.ts'
-import type { PubSubApi, Topic } from '../../features/topics/index.ts'
+import type { TopicsApi, Topic } from '../../features/topics/index.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import { type Codec, decodeText } from '../../plugin-api/codec.ts'
 import { guardStaleness, type LocalCache } from './staleness-guard.ts'
 
 /** The parts of a node that the bus uses. */
-export type BusNode = Pick<BaseNode, 'events' | 'members'> & Pick<PubSubApi, 'topic'> & Partial<CacheApi>
+export type BusNode = Pick<BaseNode, 'events' | 'members'> & Pick<TopicsApi, 'topic'> & Partial<CacheApi>
 
 /** bentocache's `CacheBusMessage`. */
 interface BusMessage {

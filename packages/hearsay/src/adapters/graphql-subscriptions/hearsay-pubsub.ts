@@ -2,7 +2,7 @@ import { EventEmitter } from 'events'
 import type { PubSubEngine } from 'graphql-subscriptions'
 import { badOption, checkOptionTypes, checkString, HearsayError, isUint8Array } from 'hearsay-common'
 import { safely } from 'hearsay-common/io'
-import type { PubSubApi, Topic, TopicGap, TopicMessage } from '../../features/topics/index.ts'
+import type { TopicsApi, Topic, TopicGap, TopicMessage } from '../../features/topics/index.ts'
 import { checkNode } from '../../plugin-api/check-node.ts'
 import { type Codec, type CodecName, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
 import { decodeStructured, encodeStructured } from '../../plugin-api/structured-codec.ts'
@@ -82,7 +82,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
   #lastId = 0
 
   /** @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if broadcasts are disabled; `ERR_CLOSED`. */
-  constructor(node: Pick<PubSubApi, 'topic'>, options: HearsayPubSubOptions = {}) {
+  constructor(node: Pick<TopicsApi, 'topic'>, options: HearsayPubSubOptions = {}) {
     super()
     checkNode(node)
     checkOptionTypes(options, { topic: ['string'], codec: ['string', 'object'], limit: ['number'], onGap: ['string'] })

@@ -1,11 +1,11 @@
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
-import type { PubSubApi } from '../../features/topics/index.ts'
+import type { TopicsApi } from '../../features/topics/index.ts'
 import type { RpcApi } from '../../features/rpc/index.ts'
 
 /** The parts of a node that the socket.io adapter uses. Every node has them. */
 export type AdapterNode = Pick<BaseNode, 'instance' | 'isClosed' | 'ready' | 'member' | 'members'> &
-  Pick<PubSubApi, 'topic'> &
+  Pick<TopicsApi, 'topic'> &
   RpcApi & { events(options: { readonly signal: AbortSignal }): AsyncIterable<{ readonly type: string }> }
 
 const RETRY_MS = 200

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { CrdtReplica } from '../../features/crdt/protocol/types/replica.ts'
 import { HybridClock } from '../../replication/clocks/hybrid-clock.ts'
-import { virtualNetwork } from '../../testing/index.ts'
 import { YjsDocument } from './yjs-document.ts'
+import { dataNetwork } from '../../../../../test/support/data-node.ts'
 
 const clock = new HybridClock(() => 0, { node: 1 })
 
@@ -64,7 +64,7 @@ describe('YjsDocument', () => {
   })
 
   it('merges concurrent edits from both sides of a partition', async () => {
-    const net = virtualNetwork({ seed: 5, loss: 0.05 })
+    const net = dataNetwork({ seed: 5, loss: 0.05 })
     const nodes = await createConnectedCluster(net, 4)
     const notes = nodes.map((node) => node.crdt('notes', YjsDocument))
     const texts = notes.map(({ value }) => value.doc.getText('page'))
@@ -80,7 +80,7 @@ describe('YjsDocument', () => {
   })
 
   it.each([300, 20_000])('refuses a value that is nested %i levels deep, and loses no later edit', async (depth) => {
-    const node = await virtualNetwork().createNode()
+    const node = await dataNetwork().createNode()
     const [first, second] = [node.crdt('notes', YjsDocument), node.crdt('notes', YjsDocument)]
     const value = JSON.parse(`${'['.repeat(depth)}${']'.repeat(depth)}`)
     expect(() => first.value.doc.getMap('m').set('deep', value)).toThrow(
@@ -91,7 +91,7 @@ describe('YjsDocument', () => {
   })
 
   it('can be opened twice on one node, and rejects edits through a closed handle', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode({ name: 'x' })
     const [first, second] = [node.crdt('notes', YjsDocument), node.crdt('notes', YjsDocument)]
     first.value.doc.getText('page').insert(0, 'x')

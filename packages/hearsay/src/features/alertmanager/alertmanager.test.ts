@@ -1,15 +1,14 @@
 import { describe, expect, it } from 'vitest'
 import { silenceData, type TestSilence } from '../../../../../test/support/silence-part.ts'
-import { virtualNetwork, type VirtualNetwork } from '../../testing/index.ts'
-import type { HearsayNode } from '../../index.ts'
 import type { Alertmanager } from './alertmanager.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 interface Member {
-  readonly node: HearsayNode
+  readonly node: DataNode
   readonly state: Alertmanager
 }
 
-async function join(net: VirtualNetwork, name: string, ...seeds: string[]): Promise<Member> {
+async function join(net: DataNetwork, name: string, ...seeds: string[]): Promise<Member> {
   const node = await net.createNode({ name, dialect: 'alertmanager', join: seeds })
   await net.settle(node.ready)
   return { node, state: node.alertmanager ?? fail('the node does not use the alertmanager dialect') }
@@ -32,7 +31,7 @@ const SOON_MS = 3000
 
 describe('Alertmanager', () => {
   it('gossips updates and keeps the latest version of each silence, with nanosecond precision', async () => {
-    const net = virtualNetwork({ seed: 1 })
+    const net = dataNetwork({ seed: 1 })
     const a = await join(net, 'a')
     const b = await join(net, 'b', 'a')
     const c = await join(net, 'c', 'a')
@@ -53,7 +52,7 @@ describe('Alertmanager', () => {
   })
 
   it('sends state that is too large for gossip to each member over a stream', async () => {
-    const net = virtualNetwork({ seed: 2 })
+    const net = dataNetwork({ seed: 2 })
     const a = await join(net, 'a')
     const others = [await join(net, 'b', 'a'), await join(net, 'c', 'a')]
     await net.advance(SOON_MS)
@@ -64,7 +63,7 @@ describe('Alertmanager', () => {
   })
 
   it('passes its full state to new members byte for byte, including unknown keys and fields', async () => {
-    const net = virtualNetwork({ seed: 3 })
+    const net = dataNetwork({ seed: 3 })
     const a = await join(net, 'a')
     put(a, { id: 'x', updatedAt: 5 }, { id: 'y', updatedAt: 6, comment: 'long '.repeat(1000) })
     expect(a.state.share({ key: 'new', data: Uint8Array.of(1, 2, 3) })).toBe(true)
@@ -78,7 +77,7 @@ describe('Alertmanager', () => {
   })
 
   it('ignores and discards expired entries', async () => {
-    const net = virtualNetwork({ seed: 4 })
+    const net = dataNetwork({ seed: 4 })
     const a = await join(net, 'a')
     expect(put(a, { id: 'x', updatedAt: 0, expiresAt: 10 })).toBe(true)
     await net.advance(10_001)
@@ -88,7 +87,7 @@ describe('Alertmanager', () => {
   })
 
   it('ignores an update from the far future, which could never be replaced', async () => {
-    const net = virtualNetwork({ seed: 6 })
+    const net = dataNetwork({ seed: 6 })
     const [a, b] = [await join(net, 'a'), await join(net, 'b', 'a')]
     net.jumpClock(b.node, 2e12)
     put(b, { id: 'x', updatedAt: 2e9, comment: 'future' })
@@ -98,14 +97,14 @@ describe('Alertmanager', () => {
   })
 
   it('stops gossiping after more unknown parts than it can store', async () => {
-    const net = virtualNetwork({ seed: 7 })
+    const net = dataNetwork({ seed: 7 })
     const members = [await join(net, 'a'), await join(net, 'b', 'a'), await join(net, 'c', 'a')]
     for (let i = 0; i < 600; i++) members[0]?.state.share({ key: 'new', data: Uint8Array.of(i >> 8, i & 255) })
     await net.until(() => members.every(({ node }) => node.stats().queuedBroadcasts === 0), 20_000, 100)
   })
 
   it('rejects invalid or oversized state', async () => {
-    const net = virtualNetwork({ seed: 5 })
+    const net = dataNetwork({ seed: 5 })
     const { state } = await join(net, 'a')
     expect(() => state.share({ key: 'sil', data: Uint8Array.of(9) })).toThrow(
       /invalid state for key "sil": field of 9 bytes/,

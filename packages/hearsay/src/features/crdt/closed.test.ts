@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest'
-import type { Crdt, CrdtState, HearsayNode } from '../../index.ts'
+import type { Crdt, CrdtState } from '../../index.ts'
 import type { Escrow } from './protocol/types/escrow.ts'
 import type { EscrowLedger } from './protocol/types/escrow-ledger.ts'
 import * as types from '../../index.ts'
-import { virtualNetwork } from '../../testing/index.ts'
+import { dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 /** Returns a test case that makes an update twice while the value is open, so that a third one may change nothing. */
 function update<S extends CrdtState<S>, Api>(
   type: Crdt<S, Api>,
   run: (value: Api, replica: string) => unknown,
-): readonly [string, (node: HearsayNode) => () => unknown] {
-  const prepare = (node: HearsayNode): (() => unknown) => {
+): readonly [string, (node: DataNode) => () => unknown] {
+  const prepare = (node: DataNode): (() => unknown) => {
     const { value, replica } = node.crdt('value', type)
     for (let i = 0; i < 2; i++) run(value, replica)
     return () => run(value, replica)
@@ -43,7 +43,7 @@ describe('an update of a closed value', () => {
     update(types.TopK, (value) => value.add('item')),
     update(types.DdSketch, (value) => value.add(1)),
   ])('throws ERR_CLOSED: %s', async (_, prepare) => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode()
     node.on('warning', () => {})
     const run = prepare(node)

@@ -4,6 +4,7 @@ import type { PeerId } from '../../core/env.ts'
 import type { Drain } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { HybridClock } from '../../replication/clocks/hybrid-clock.ts'
+import { overlay } from '../../replication/overlay/index.ts'
 import { PLUMTREE_PROTOCOL } from '../../replication/overlay/protocol/plumtree/protocol.ts'
 import { mountTree } from '../../replication/overlay/tree.ts'
 import { rendezvous } from '../../replication/rendezvous/index.ts'
@@ -11,7 +12,7 @@ import type { Finding } from '../../transport/ports.ts'
 import { partition } from '../partition/index.ts'
 import { verifyChanges } from './protocol/changes.ts'
 import { CrdtReplicator } from './protocol/crdt-replicator.ts'
-import { VALUES_PROTOCOL } from './protocol/protocol.ts'
+import { CRDT_PROTOCOL } from './protocol/protocol.ts'
 import type { Crdt, CrdtState } from './protocol/types/crdt.ts'
 import type { CrdtOptions, DurableCrdtOptions, ReplicatedValue } from './replicated-value.ts'
 import { SharedReplica, type UntypedSharedReplica } from './shared-replica.ts'
@@ -19,11 +20,11 @@ import { ValueFolder } from './value-folder.ts'
 import { clockSkewWarning, rejectedFinding, unavailableError } from './value-reports.ts'
 
 /** Deltas have their own broadcast tree, so they neither depend on pub/sub nor queue behind it. */
-const VALUES_TREE: typeof PLUMTREE_PROTOCOL = {
+const CRDT_TREE: typeof PLUMTREE_PROTOCOL = {
   ...PLUMTREE_PROTOCOL,
   id: 13,
-  name: 'values_tree',
-  version: VALUES_PROTOCOL.version,
+  name: 'crdt_tree',
+  version: CRDT_PROTOCOL.version,
 }
 
 /** Opens, tracks and closes the CRDTs of one node. */
@@ -43,12 +44,12 @@ export class CrdtRegistry {
     this.#context = context
     const { host, settings, membership, trust: signatures } = context
     const discovery = context.use(rendezvous())
-    const tree = mountTree(context, VALUES_TREE, { rebuilds: 'once-used' })
+    const tree = mountTree(context, CRDT_TREE, { rebuilds: 'once-used' })
     if (signatures) tree.layer.accepts = (from, payload) => verifyChanges(signatures, membership.nameOf(from), payload)
     const clock = new HybridClock(() => host.wallClock(), { node: host.random() })
     const ports = { broadcasts: tree.layer, rendezvous: discovery.layer, signatures, hasJoined: () => this.#hasJoined }
     const values = context.mount(
-      VALUES_PROTOCOL,
+      CRDT_PROTOCOL,
       (env, members) => {
         const isNearby = (peer: PeerId): boolean =>
           members.locationOf(peer).region === members.locationOf(env.self).region
@@ -201,6 +202,7 @@ export class CrdtRegistry {
     type: Crdt<S, Api>,
     folder: ValueFolder<S> | undefined,
   ): UntypedSharedReplica {
+    this.#context.use(overlay()).layer.activate()
     const shared = new SharedReplica(this.#context, this.#replicator, name, type, folder)
     this.#current.set(name, shared)
     this.#all.set(shared.id, shared)

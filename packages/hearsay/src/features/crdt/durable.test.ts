@@ -4,8 +4,6 @@ import { createConnectedCluster } from '../../../../../test/support/virtual-clus
 import { YjsDocument } from '../../adapters/yjs/index.ts'
 import { crc32 } from '../../codec/index.ts'
 import type { StorageWrite } from '../../core/record-storage.ts'
-import type { HearsayNode } from '../../index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import { BoundedCounter } from './protocol/types/bounded-counter.ts'
 import type { Crdt, CrdtState } from './protocol/types/crdt.ts'
 import { DdSketch } from './protocol/types/dd-sketch.ts'
@@ -20,8 +18,9 @@ import { OrSet } from './protocol/types/or-set.ts'
 import { PnCounter } from './protocol/types/pn-counter.ts'
 import { Stock } from './protocol/types/stock.ts'
 import { TopK } from './protocol/types/top-k.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
-type Pair = [HearsayNode, HearsayNode]
+type Pair = [DataNode, DataNode]
 type Rows = (readonly [key: string, bytes: Uint8Array])[]
 
 const DURABLE = { durable: '/data/x' }
@@ -33,7 +32,7 @@ function survives<S extends CrdtState<S>, Api>(
   read: (value: Api) => unknown,
 ): readonly [string, () => Promise<void>] {
   const test = async (): Promise<void> => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const [own, other] = await net.settle(Promise.all([a.crdt('x', type, DURABLE), b.crdt('x', type, DURABLE)]))
     const empty = read(own.value)
@@ -54,8 +53,8 @@ function survives<S extends CrdtState<S>, Api>(
 
 /** Applies a change to a folder that is not in use, and returns its rows. */
 async function edit(
-  net: VirtualNetwork,
-  node: HearsayNode,
+  net: DataNetwork,
+  node: DataNode,
   change: (rows: Rows) => StorageWrite[] = () => [],
 ): Promise<Rows> {
   const storage = await net
@@ -150,7 +149,7 @@ describe('a durable CRDT', () => {
   ])('of type %s survives a power cut of all nodes', (_, test) => test())
 
   it('compacts its log, and keeps deletions', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode()
     const map = await net.settle(node.crdt('x', LwwMap, DURABLE))
     for (let i = 0; i < 2000; i++) {
@@ -165,9 +164,9 @@ describe('a durable CRDT', () => {
   })
 
   it('neither reuses update numbers nor spends rights twice after an old copy has been restored', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
-    const open = (node: HearsayNode) =>
+    const open = (node: DataNode) =>
       net.settle(
         Promise.all([
           node.crdt('set', OrSet, { durable: '/set' }),
@@ -198,7 +197,7 @@ describe('a durable CRDT', () => {
   })
 
   it('confirms a handover only when the state is on its disk', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const kept = await net.settle(b.crdt('x', GCounter, DURABLE))
     const warnings: NodeWarning[] = []
@@ -222,7 +221,7 @@ describe('a durable CRDT', () => {
   })
 
   it('saves its last updates when its node closes without a leave', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode()
     ;(await net.settle(node.crdt('x', GCounter, DURABLE))).value.add(4)
     await net.settle(node.close())
@@ -235,7 +234,7 @@ describe('a durable CRDT', () => {
     ['a missing header', 'ERR_CORRUPT', (rows) => rows.slice(0, 1).map(([key]) => [key, undefined])],
     ['a newer format', 'ERR_UNSUPPORTED', (rows) => rows.slice(0, 1).map(([key, row]) => [key, withFirstByte(row, 3)])],
   ])('refuses a folder with %s, and leaves it untouched', async (_, code, change) => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode()
     const counter = await net.settle(node.crdt('x', GCounter, DURABLE))
     counter.value.add(1)
@@ -246,7 +245,7 @@ describe('a durable CRDT', () => {
   })
 
   it('refuses the folder of another value or of a store, and shares its own between handles', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode()
     const opening = [node.crdt('x', GCounter, DURABLE), node.crdt('x', GCounter, DURABLE)] as const
     expect(() => node.crdt('x', GCounter)).toThrow(expect.objectContaining({ code: 'ERR_BUSY' }))

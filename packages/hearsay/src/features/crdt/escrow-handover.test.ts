@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode, ReplicatedValue } from '../../index.ts'
+import type { ReplicatedValue } from '../../index.ts'
 import { BoundedCounter } from './protocol/types/bounded-counter.ts'
 import type { Crdt } from './protocol/types/crdt.ts'
 import type { EscrowLedger } from './protocol/types/escrow-ledger.ts'
 import type { Escrow } from './protocol/types/escrow.ts'
 import { Stock } from './protocol/types/stock.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 type Shop = ReplicatedValue<Escrow>
 type Trio<T> = [T, T, T]
 
 /** Sells until nothing has been sold for five seconds, and returns the number of units. */
-async function sellOut(net: VirtualNetwork, shops: readonly Shop[]): Promise<number> {
+async function sellOut(net: DataNetwork, shops: readonly Shop[]): Promise<number> {
   let sold = 0
   for (let idle = 0; idle < 20; idle++) {
     for (const { value } of shops) for (; value.take().granted; idle = 0) sold++
@@ -22,9 +22,9 @@ async function sellOut(net: VirtualNetwork, shops: readonly Shop[]): Promise<num
 
 describe.each<Crdt<EscrowLedger, Escrow>>([BoundedCounter, Stock])('the handover of a $kind', (type) => {
   /** Returns three nodes, of which the first has added 1000 units. */
-  async function openShops(): Promise<{ net: VirtualNetwork; nodes: Trio<HearsayNode>; shops: Trio<Shop> }> {
-    const net = virtualNetwork()
-    const nodes = (await net.createCluster(3)) as Trio<HearsayNode>
+  async function openShops(): Promise<{ net: DataNetwork; nodes: Trio<DataNode>; shops: Trio<Shop> }> {
+    const net = dataNetwork()
+    const nodes = (await net.createCluster(3)) as Trio<DataNode>
     const shops = nodes.map((node) => node.crdt('tickets', type)) as Trio<Shop>
     shops[0].value.add(1000)
     await net.advance(3000)
@@ -86,8 +86,8 @@ describe.each<Crdt<EscrowLedger, Escrow>>([BoundedCounter, Stock])('the handover
   })
 
   it.each(['leave', 'crash'])('lets an operator reclaim a durable value after all nodes %s', async (stop) => {
-    const net = virtualNetwork()
-    const open = (nodes: readonly HearsayNode[]): Promise<Shop[]> =>
+    const net = dataNetwork()
+    const open = (nodes: readonly DataNode[]): Promise<Shop[]> =>
       net.settle(Promise.all(nodes.map((node) => node.crdt('tickets', type, { durable: 'tickets' }))))
     const nodes = await net.createCluster(4)
     const [first, second] = (await open(nodes)) as Trio<Shop>
@@ -99,7 +99,7 @@ describe.each<Crdt<EscrowLedger, Escrow>>([BoundedCounter, Stock])('the handover
     for (const node of nodes) node.on('warning', () => {})
     if (stop === 'leave') await net.settle(Promise.all(nodes.map((node) => node.leave())))
     else for (const node of nodes) net.crash(node)
-    const restarted: HearsayNode[] = []
+    const restarted: DataNode[] = []
     for (const node of nodes.slice(1)) restarted.push(await net.restart(node)) // the first node never returns
     const shops = await open(restarted)
     await net.settle(Promise.all(shops.map((shop) => shop.ready())))

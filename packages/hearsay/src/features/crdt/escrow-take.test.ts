@@ -1,29 +1,29 @@
 import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode, ReplicatedValue } from '../../index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
+import type { ReplicatedValue } from '../../index.ts'
 import { BoundedCounter } from './protocol/types/bounded-counter.ts'
 import type { Crdt } from './protocol/types/crdt.ts'
 import type { EscrowLedger } from './protocol/types/escrow-ledger.ts'
 import type { Escrow } from './protocol/types/escrow.ts'
 import { GCounter } from './protocol/types/g-counter.ts'
 import { Stock } from './protocol/types/stock.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 type Shop = ReplicatedValue<BoundedCounter>
 type Trio<T> = [T, T, T]
 type EscrowType = Crdt<EscrowLedger, Escrow>
 
 interface Sale {
-  readonly net: VirtualNetwork
-  readonly nodes: Trio<HearsayNode>
+  readonly net: DataNetwork
+  readonly nodes: Trio<DataNode>
   readonly shops: Trio<Shop>
   readonly warnings: NodeWarning[]
 }
 
 /** Returns three nodes, of which the first has added 1000 units. */
 async function openShops(type: EscrowType): Promise<Sale> {
-  const net = virtualNetwork()
-  const nodes = (await net.createCluster(3)) as Trio<HearsayNode>
+  const net = dataNetwork()
+  const nodes = (await net.createCluster(3)) as Trio<DataNode>
   const warnings: NodeWarning[] = []
   for (const node of nodes) node.on('warning', (warning) => warnings.push(warning))
   const shops = nodes.map((node) => node.crdt('tickets', type)) as Trio<Shop>
@@ -93,7 +93,7 @@ describe('take()', () => {
   })
 
   it('is refused for other types', async () => {
-    const node = await virtualNetwork().createNode()
+    const node = await dataNetwork().createNode()
     const likes = node.crdt('likes', GCounter) as unknown as Shop
     await expect(likes.take()).rejects.toMatchObject({ code: 'ERR_UNSUPPORTED' })
   })
@@ -101,9 +101,9 @@ describe('take()', () => {
 
 describe('stranded rights', () => {
   it.each<EscrowType>([BoundedCounter, Stock])('of a $kind are reported after a full restart', async (type) => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const warnings: NodeWarning[] = []
-    const open = (node: HearsayNode): Promise<Shop> => {
+    const open = (node: DataNode): Promise<Shop> => {
       node.on('warning', (warning) => warnings.push(warning))
       return net.settle(node.crdt('tickets', type, { durable: 'tickets' }))
     }

@@ -1,17 +1,16 @@
 import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it, vi } from 'vitest'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
-import type { HearsayNode } from '../../index.ts'
 import type { Plugin } from '../../node/plugin.ts'
-import { virtualNetwork } from '../../testing/index.ts'
 import type { ReplicaContext } from './protocol/types/crdt.ts'
 import { GCounter } from './protocol/types/g-counter.ts'
 import { LwwMap } from './protocol/types/lww-map.ts'
 import { LwwState } from './protocol/types/lww-state.ts'
 import { OrSet } from './protocol/types/or-set.ts'
+import { dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
-type Pair = [HearsayNode, HearsayNode]
-type Trio = [HearsayNode, HearsayNode, HearsayNode]
+type Pair = [DataNode, DataNode]
+type Trio = [DataNode, DataNode, DataNode]
 
 /** A type whose handover has two steps: the closing replica names a successor, which must accept. */
 class Baton {
@@ -65,7 +64,7 @@ describe('the handover of a CRDT', () => {
         },
       }),
     )
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode({ plugins })
     for (let i = 0; i < 12; i++) node.crdt(`counter-${i}`, GCounter).value.add(1)
     await net.settle(node.leave())
@@ -75,7 +74,7 @@ describe('the handover of a CRDT', () => {
   })
 
   it('rejects a flush that a crash has interrupted', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode()
     const counter = await node.crdt('counter', GCounter, { durable: 'counter' })
     counter.value.add(1)
@@ -85,7 +84,7 @@ describe('the handover of a CRDT', () => {
   })
 
   it.each([0, 0.2])('keeps the update of a job that leaves before it has joined (loss %d)', async (loss) => {
-    const net = virtualNetwork({ seed: 2, loss })
+    const net = dataNetwork({ seed: 2, loss })
     const counter = (await net.createNode({ name: 'a' })).crdt('jobs', GCounter)
     for (let i = 1; i <= 6; i++) {
       const job = await net.createNode({ name: `job${i}`, join: 'a' })
@@ -96,10 +95,10 @@ describe('the handover of a CRDT', () => {
   })
 
   it.each([1, 2, 3])('loses nothing when all nodes are replaced without a pause, %d at a time', async (step) => {
-    const net = virtualNetwork({ seed: step })
+    const net = dataNetwork({ seed: step })
     let nodes = await createConnectedCluster(net, 3)
     let added = 0
-    const write = (node: HearsayNode): void => node.crdt('names', OrSet).value.add(added++)
+    const write = (node: DataNode): void => node.crdt('names', OrSet).value.add(added++)
     for (const node of nodes) write(node)
     for (let round = 0; round < 9 / step; round++) {
       const [leaving, staying] = [nodes.slice(0, step), nodes.slice(step)]
@@ -117,7 +116,7 @@ describe('the handover of a CRDT', () => {
   })
 
   it('does not count the confirmation of a peer that is leaving too', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await createConnectedCluster(net, 3)
     for (const node of nodes) node.crdt('likes', GCounter).value.add(1)
     await net.advance(5000)
@@ -127,7 +126,7 @@ describe('the handover of a CRDT', () => {
   })
 
   it('refuses updates from its start, and reports a peer that does not confirm in time', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const [own] = [a.crdt('likes', GCounter), b.crdt('likes', GCounter), a.crdt('empty', GCounter)]
     await net.advance(1000)
@@ -141,7 +140,7 @@ describe('the handover of a CRDT', () => {
   })
 
   it('waits for a member that opens the value a little later', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     a.crdt('likes', GCounter).value.add(7)
     const leaving = a.leave()
@@ -152,7 +151,7 @@ describe('the handover of a CRDT', () => {
   })
 
   it('happens when the last handle closes, even for a delta that is too large to broadcast', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const [own, other] = [a.crdt('map', LwwMap), b.crdt('map', LwwMap)]
     own.value.set('large', 'x'.repeat(200_000))
@@ -165,7 +164,7 @@ describe('the handover of a CRDT', () => {
   })
 
   it('lets a type finish its own protocol, with a peer or with a replica that reopens the value', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const [first, other] = [a.crdt('baton', Baton), b.crdt('baton', Baton)]
     first.value.set('holder', first.replica)
@@ -180,7 +179,7 @@ describe('the handover of a CRDT', () => {
   })
 
   it('reports a durable value that only in-memory peers have taken over', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     a.on('warning', () => {})
     const inMemory = b.crdt('likes', GCounter)
@@ -193,7 +192,7 @@ describe('the handover of a CRDT', () => {
   it.each(['slow', 'frozen'])(
     'waits for a %s durable peer, although an in-memory peer has confirmed',
     async (fault) => {
-      const net = virtualNetwork()
+      const net = dataNetwork()
       const [a, b, c] = (await createConnectedCluster(net, 3)) as Trio
       a.on('warning', () => {})
       b.crdt('likes', GCounter)
@@ -211,9 +210,9 @@ describe('the handover of a CRDT', () => {
   )
 
   it('finds a peer in a cluster that is too large to ask every member', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await createConnectedCluster(net, 36)
-    const kept = (nodes[20] as HearsayNode).crdt('likes', GCounter)
+    const kept = (nodes[20] as DataNode).crdt('likes', GCounter)
     const job = await net.createNode({ name: 'job', join: 'n0' })
     job.crdt('likes', GCounter).value.add(1)
     expect(await net.settle(job.leave())).toEqual({ unconfirmed: [] })
@@ -223,7 +222,7 @@ describe('the handover of a CRDT', () => {
 
 describe('ready()', () => {
   it('waits for an older node, although another newcomer responds first', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [old, b, c] = (await createConnectedCluster(net, 3)) as Trio
     old.crdt('likes', GCounter).value.add(5)
     await net.advance(5000)
@@ -234,18 +233,18 @@ describe('ready()', () => {
   })
 
   it('fetches a state only once over a slow link', async () => {
-    const net = virtualNetwork({ bandwidth: { bytesPerSecond: 50_000 } })
+    const net = dataNetwork({ bandwidth: { bytesPerSecond: 50_000 } })
     const a = await net.createNode({ name: 'a' })
     a.crdt('set', OrSet).value.add(new Uint8Array(500_000))
     await net.advance(5000)
     const late = (await net.createNode({ name: 'b', join: 'a' })).crdt('set', OrSet)
     await net.settle(late.ready())
     await net.advance(60_000)
-    expect(a.stats().messagesSent).toMatchObject({ connection: { values_delta: 1 } })
+    expect(a.stats().messagesSent).toMatchObject({ connection: { crdt_delta: 1 } })
   })
 
   it.each(['freezes', 'crashes'])('rejects if the only peer with the value %s during the first sync', async (fault) => {
-    const net = virtualNetwork({ bandwidth: { bytesPerSecond: 50_000 } })
+    const net = dataNetwork({ bandwidth: { bytesPerSecond: 50_000 } })
     const [a, b, c] = (await createConnectedCluster(net, 3)) as Trio
     a.crdt('set', OrSet).value.add(new Uint8Array(100_000))
     await net.advance(5000)
@@ -269,7 +268,7 @@ describe('ready()', () => {
   })
 
   it('rejects if the only peer cannot be reached, and resolves once it can', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     a.crdt('likes', GCounter).value.add(5)
     await net.advance(5000)

@@ -1,4 +1,4 @@
-import { HearsayError } from 'hearsay-common'
+import { checkNoOptions } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
 import { CrdtRegistry } from './crdt-registry.ts'
 import type { Crdt, CrdtState } from './protocol/types/crdt.ts'
@@ -32,7 +32,7 @@ export interface CrdtApi {
    *
    * @param name - 1 to 128 bytes of UTF-8.
    * @param type - The CRDT class, such as `GCounter`, `OrSet` or `LwwMap`. It must be the same on every node.
-   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if broadcasts are disabled; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const flags = node.crdt('flags', LwwMap)
    * flags.value.set('dark-mode', true)
@@ -41,16 +41,16 @@ export interface CrdtApi {
 }
 
 /**
- * Adds conflict-free replicated data types (CRDTs). It is a default plugin.
+ * Adds conflict-free replicated data types (CRDTs). Only the members that have this plugin hold or relay them.
  *
- * @param isEnabled - False on a node without broadcasts, which stays out of the overlay that carries changes.
  * @example
- * function setup(context: PluginContext): void {
- *   context.use(crdt()).crdt('starts', GCounter).value.add(1)
- * }
+ * import { crdt } from 'hearsay/plugins'
+ *
+ * const node = await createNode({ plugins: [crdt()] })
+ * node.crdt('starts', GCounter).value.add(1)
  */
-export function crdt(isEnabled = true): Plugin<CrdtApi> {
-  if (!isEnabled) return { name: 'crdt', setup: () => ({ crdt: unsupported }) }
+export function crdt(...none: []): Plugin<CrdtApi> {
+  checkNoOptions('crdt', none, 'node.crdt(name, type, options)')
   return {
     name: 'crdt',
     setup(context) {
@@ -73,8 +73,4 @@ export function crdt(isEnabled = true): Plugin<CrdtApi> {
 
 function isDurable(options: Partial<DurableCrdtOptions> | null): options is DurableCrdtOptions {
   return typeof options?.durable === 'string'
-}
-
-function unsupported(): never {
-  throw new HearsayError('ERR_UNSUPPORTED', 'CRDTs need broadcasts: create the node with broadcasts: true')
 }

@@ -2,8 +2,6 @@ import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it, vi } from 'vitest'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { YjsDocument } from '../../adapters/yjs/index.ts'
-import type { HearsayNode } from '../../index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import { DotStore } from './protocol/types/dot-store.ts'
 import { LwwMap } from './protocol/types/lww-map.ts'
 import { LwwRegister } from './protocol/types/lww-register.ts'
@@ -11,8 +9,9 @@ import { MvRegister } from './protocol/types/mv-register.ts'
 import { OrMap } from './protocol/types/or-map.ts'
 import { OrSet } from './protocol/types/or-set.ts'
 import { TopK } from './protocol/types/top-k.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
-type Pair = [HearsayNode, HearsayNode]
+type Pair = [DataNode, DataNode]
 
 const MIB = 1024 * 1024
 const TOO_LARGE = expect.objectContaining({ code: 'ERR_TOO_LARGE', message: expect.stringContaining('8388608') })
@@ -28,7 +27,7 @@ interface Collection {
 const ITEM = new Uint8Array(MIB - 100)
 const bytes = (mib: number): Uint8Array => new Uint8Array(mib * MIB)
 
-const COLLECTIONS: Record<string, (node: HearsayNode) => Collection> = {
+const COLLECTIONS: Record<string, (node: DataNode) => Collection> = {
   LwwMap(node) {
     const handle = node.crdt('x', LwwMap)
     const map = handle.value
@@ -62,8 +61,8 @@ const COLLECTIONS: Record<string, (node: HearsayNode) => Collection> = {
 }
 
 /** Creates nodes that have not met yet, each with 7.5 MiB in a map. */
-async function separateWriters(net: VirtualNetwork, count: number): Promise<HearsayNode[]> {
-  const nodes: HearsayNode[] = []
+async function separateWriters(net: DataNetwork, count: number): Promise<DataNode[]> {
+  const nodes: DataNode[] = []
   for (let i = 0; i < count; i++) nodes.push(await net.createNode({ name: `w${i}` }))
   for (const node of nodes) node.crdt('x', LwwMap).value.set(node.name, bytes(7.5))
   return nodes
@@ -71,7 +70,7 @@ async function separateWriters(net: VirtualNetwork, count: number): Promise<Hear
 
 describe('the size limit of a CRDT', () => {
   it.each(Object.entries(COLLECTIONS))('refuses the update that would exceed it in a %s', async (_, open) => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const own = open(await net.createNode({ name: 'a' }))
     for (let item = 0; item < 8; item++) own.add(item)
     expect(() => own.add(8)).toThrow(TOO_LARGE)
@@ -84,7 +83,7 @@ describe('the size limit of a CRDT', () => {
   })
 
   it('refuses a single large item, and counts an overwritten value once', async () => {
-    const node = await virtualNetwork().createNode()
+    const node = await dataNetwork().createNode()
     expect(() => node.crdt('set', OrSet).value.add(bytes(8))).toThrow(TOO_LARGE)
     expect(() => node.crdt('top', TopK).value.add('x'.repeat(8 * MIB))).toThrow(TOO_LARGE)
     for (const register of [node.crdt('lww', LwwRegister).value, node.crdt('mv', MvRegister).value]) {
@@ -94,7 +93,7 @@ describe('the size limit of a CRDT', () => {
   })
 
   it('is checked without encoding the state, even at the limit', async () => {
-    const map = (await virtualNetwork().createNode()).crdt('x', LwwMap).value
+    const map = (await dataNetwork().createNode()).crdt('x', LwwMap).value
     map.set('large', new Uint8Array(8 * MIB - 1000))
     const write = vi.spyOn(DotStore.prototype, 'write')
     for (let i = 0; i < 100; i++) {
@@ -107,7 +106,7 @@ describe('the size limit of a CRDT', () => {
   })
 
   it('detaches a Y.Doc that holds a refused edit', async () => {
-    const notes = (await virtualNetwork().createNode()).crdt('notes', YjsDocument).value
+    const notes = (await dataNetwork().createNode()).crdt('notes', YjsDocument).value
     const page = notes.doc.getArray('page')
     page.push(['kept'])
     expect(() => page.push([bytes(8)])).toThrow(TOO_LARGE)
@@ -116,7 +115,7 @@ describe('the size limit of a CRDT', () => {
   })
 
   it('does not count the deleted keys of an LwwMap', async () => {
-    const map = (await virtualNetwork().createNode()).crdt('x', LwwMap).value
+    const map = (await dataNetwork().createNode()).crdt('x', LwwMap).value
     map.set('old', 1)
     map.delete('old')
     for (const key of ['a'.repeat(4 * MIB), 'b'.repeat(4 * MIB)]) {
@@ -129,7 +128,7 @@ describe('the size limit of a CRDT', () => {
   })
 
   it('lets a newcomer sync a value that concurrent updates have taken over the limit', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await separateWriters(net, 2)) as Pair
     await net.settle(b.join(a.address))
     const merged = a.crdt('x', LwwMap)
@@ -143,7 +142,7 @@ describe('the size limit of a CRDT', () => {
   })
 
   it('stops merging at 32 MiB, reports that, and recovers after a removal', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await separateWriters(net, 2)) as Pair
     const [full, own] = [a.crdt('x', LwwMap), b.crdt('x', LwwMap)]
     // a member that ignores the limit
@@ -165,7 +164,7 @@ describe('the size limit of a CRDT', () => {
 
 describe('a string with a lone surrogate', () => {
   it.each(['\ud83d', 'a\udc80', '\udcc3\udca9'])('is rejected as a key, an item or a value (%j)', async (text) => {
-    const node = await virtualNetwork().createNode()
+    const node = await dataNetwork().createNode()
     const [lww, map] = [node.crdt('lww', LwwMap).value, node.crdt('map', OrMap).value]
     const [set, top] = [node.crdt('set', OrSet).value, node.crdt('top', TopK).value]
     lww.set('é', '😀')
@@ -196,7 +195,7 @@ describe('a wrong clock', () => {
   const DAYS = [1, -1, 3650, -3650, 101 * 365, 5000 * 365, 60_000 * 365]
 
   it.each(DAYS)('affects only the key that was written while it was off by %d days', async (days) => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await createConnectedCluster(net, 3)
     const [a, b] = nodes as Pair
     for (const node of nodes) net.jumpClock(node, Date.UTC(2026, 0))

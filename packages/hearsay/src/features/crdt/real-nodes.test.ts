@@ -2,19 +2,18 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import type { HearsayNode } from '../../index.ts'
-import { createNode } from '../../platform/create-node.ts'
 import { OrSet } from './protocol/types/or-set.ts'
+import { createDataNode, type DataNode } from '../../../../../test/support/data-node.ts'
 
 it('keeps a CRDT in LMDB across a handover and a restart, over real sockets', async () => {
   const durable = mkdtempSync(join(tmpdir(), 'hearsay-crdt-'))
-  const nodes: HearsayNode[] = []
+  const nodes: DataNode[] = []
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node.close()))
     rmSync(durable, { recursive: true })
   })
-  const start = async (name: string, seeds: string[] = []): Promise<HearsayNode> => {
-    const node = await createNode({ name, bind: '127.0.0.1:0', join: seeds })
+  const start = async (name: string, seeds: string[] = []): Promise<DataNode> => {
+    const node = await createDataNode({ name, bind: '127.0.0.1:0', join: seeds })
     nodes.push(node)
     return node
   }

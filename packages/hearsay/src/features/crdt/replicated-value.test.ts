@@ -1,18 +1,17 @@
 import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
-import type { HearsayNode } from '../../index.ts'
-import { virtualNetwork } from '../../testing/index.ts'
 import { BoundedCounter } from './protocol/types/bounded-counter.ts'
 import { GCounter } from './protocol/types/g-counter.ts'
 import { LwwRegister } from './protocol/types/lww-register.ts'
 import { OrSet } from './protocol/types/or-set.ts'
+import { dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
-type Pair = [HearsayNode, HearsayNode]
+type Pair = [DataNode, DataNode]
 
 describe('ReplicatedValue', () => {
   it('converges on all nodes and syncs to a late joiner', async () => {
-    const net = virtualNetwork({ seed: 3, loss: 0.1 })
+    const net = dataNetwork({ seed: 3, loss: 0.1 })
     const nodes = await createConnectedCluster(net, 5)
     const counters = nodes.map((node) => node.crdt('likes', GCounter))
     for (const [i, { value }] of counters.entries()) value.add(i + 1)
@@ -23,21 +22,21 @@ describe('ReplicatedValue', () => {
   })
 
   it('broadcasts deltas along its own tree, and sends nothing before the first one', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = [await net.createNode({ name: 'n0' })]
     for (let i = 1; i < 4; i++) nodes.push(await net.createNode({ name: `n${i}`, join: 'n0' }))
     const counters = nodes.map((node) => node.crdt('likes', GCounter))
     await net.advance(120_000) // anti-entropy has backed off
     const sentTypes = (): string => JSON.stringify(nodes.map((node) => node.stats().messagesSent))
-    expect(sentTypes()).not.toContain('values_tree')
+    expect(sentTypes()).not.toContain('crdt_tree')
     counters[1]?.value.add(1)
     expect(await net.until(() => counters.every(({ value }) => value.value === 1))).toBeLessThan(300)
-    expect(sentTypes()).toContain('values_tree')
+    expect(sentTypes()).toContain('crdt_tree')
     expect(nodes[0]?.stats().broadcasts?.delivered).toBe(0)
   })
 
   it('never oversells a bounded counter during a partition', async () => {
-    const net = virtualNetwork({ seed: 4 })
+    const net = dataNetwork({ seed: 4 })
     const nodes = await createConnectedCluster(net, 4)
     const stocks = nodes.map((node) => node.crdt('stock', BoundedCounter))
     stocks[0]?.value.add(100)
@@ -55,7 +54,7 @@ describe('ReplicatedValue', () => {
   })
 
   it('reports local and remote changes, coalesced for slow consumers', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const [own, other] = [a.crdt('names', OrSet), b.crdt('names', OrSet)]
     const seen: number[] = []
@@ -75,7 +74,7 @@ describe('ReplicatedValue', () => {
   })
 
   it('shares one replica between handles and releases it with the last', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const abort = new AbortController()
     const [first, second] = [a.crdt('x', GCounter), a.crdt('x', GCounter, { signal: abort.signal })]
@@ -93,7 +92,7 @@ describe('ReplicatedValue', () => {
   })
 
   it('is ready immediately on a single node', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode({ name: 'x' })
     const before = net.now
     await net.settle(node.crdt('x', LwwRegister).ready())
@@ -101,7 +100,7 @@ describe('ReplicatedValue', () => {
   })
 
   it('has a finding on both nodes for as long as their types differ', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     a.crdt('x', GCounter)
     const wrong = b.crdt('x', OrSet)
@@ -115,8 +114,8 @@ describe('ReplicatedValue', () => {
   })
 
   it('hands over within its region, and compares across regions now and then', async () => {
-    const net = virtualNetwork()
-    const nodes: HearsayNode[] = []
+    const net = dataNetwork()
+    const nodes: DataNode[] = []
     for (const [i, region] of ['far', 'far', 'near', 'near'].entries())
       nodes.push(await net.createNode({ name: `n${i}`, join: i === 0 ? [] : 'n0', region }))
     const maps = nodes.map((node) => node.crdt('x', LwwRegister))
@@ -129,7 +128,7 @@ describe('ReplicatedValue', () => {
   })
 
   it('rejects invalid arguments, warns about a type mismatch, and closes with its node', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const value = a.crdt('x', GCounter)
     expect(() => a.crdt('x', OrSet)).toThrow('already open as g-counter, not or-set')

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { DdSketch, GCounter, type HearsayNode, OrMap, OrSet, PnCounter, TopK } from '../../index.ts'
+import { DdSketch, GCounter, OrMap, OrSet, PnCounter, TopK } from '../../index.ts'
 import { type Crdt, type CrdtState, encodeState, type ReplicaContext } from './protocol/types/crdt.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 /** Returns a subclass of a type whose instances report the encoded size of their state. */
 function measured<S extends CrdtState<S>, Api extends object>(type: Crdt<S, Api>): Crdt<S, Api & { bytes: number }> {
@@ -24,14 +24,14 @@ const Counter = measured(GCounter)
 /** The most that one writer id adds to a counter: its count, and its transfer to a replica with a short name. */
 const ID_BYTES = 52
 
-async function startKeepers(net: VirtualNetwork, count: number): Promise<HearsayNode[]> {
+async function startKeepers(net: DataNetwork, count: number): Promise<DataNode[]> {
   const nodes = await net.createCluster(count, (i) => ({ name: `n${i}` }))
   await net.settle(Promise.all(nodes.map((node) => node.crdt('hits', Counter).ready())))
   return nodes
 }
 
 /** Starts nodes that write and leave before they have joined. */
-async function runJobs(net: VirtualNetwork, names: string[], write: (node: HearsayNode) => void): Promise<void> {
+async function runJobs(net: DataNetwork, names: string[], write: (node: DataNode) => void): Promise<void> {
   const leaving = []
   for (const name of names) {
     const node = await net.createNode({ name, join: 'n0' })
@@ -41,16 +41,16 @@ async function runJobs(net: VirtualNetwork, names: string[], write: (node: Hears
   for (const result of await net.settle(Promise.all(leaving))) expect(result).toEqual({ unconfirmed: [] })
 }
 
-function counterOf(node: HearsayNode | undefined): GCounter & { bytes: number } {
-  return (node as HearsayNode).crdt('hits', Counter).value
+function counterOf(node: DataNode | undefined): GCounter & { bytes: number } {
+  return (node as DataNode).crdt('hits', Counter).value
 }
 
-function addOne(node: HearsayNode): void {
+function addOne(node: DataNode): void {
   counterOf(node).add(1)
 }
 
 /** Waits until all nodes have the total, and checks that it then stays the same. */
-async function expectTotal(net: VirtualNetwork, nodes: readonly HearsayNode[], total: number): Promise<void> {
+async function expectTotal(net: DataNetwork, nodes: readonly DataNode[], total: number): Promise<void> {
   const counters = nodes.map(counterOf)
   await net.until(() => counters.every(({ value }) => value >= total), 300_000, 100)
   await net.advance(5000)
@@ -59,9 +59,9 @@ async function expectTotal(net: VirtualNetwork, nodes: readonly HearsayNode[], t
 
 describe('a counter', () => {
   it('keeps one writer id over 300 short jobs', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const keepers = await startKeepers(net, 2)
-    const [node] = keepers as [HearsayNode]
+    const [node] = keepers as [DataNode]
     let job = await net.createNode({ name: 'job', join: 'n0' })
     for (let i = 0; i < 300; i++) {
       if (i > 0) job = await net.restart(job, { name: `job-${i % 5}` })
@@ -73,10 +73,10 @@ describe('a counter', () => {
   })
 
   it('keeps one writer id per node over 300 replacements, with new and reused names', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await startKeepers(net, 3)
     for (let i = 0; i < 300; i++) {
-      const [old, seed] = [nodes.shift(), nodes[0]] as [HearsayNode, HearsayNode]
+      const [old, seed] = [nodes.shift(), nodes[0]] as [DataNode, DataNode]
       expect(await net.settle(old.leave())).toEqual({ unconfirmed: [] })
       const node = await net.restart(old, { name: i % 50 === 0 ? `m${i}` : old.name, join: seed.address })
       const handle = node.crdt('hits', Counter)
@@ -90,7 +90,7 @@ describe('a counter', () => {
   })
 
   it('keeps one writer id per job that runs at the same time', async () => {
-    const net = virtualNetwork({ latency: { kind: 'uniform', minMs: 1, maxMs: 20 } })
+    const net = dataNetwork({ latency: { kind: 'uniform', minMs: 1, maxMs: 20 } })
     const keepers = await startKeepers(net, 2)
     for (let round = 0; round < 15; round++) await runJobs(net, ['a', 'b', 'c', 'd'], addOne)
     await expectTotal(net, keepers, 60)
@@ -98,8 +98,8 @@ describe('a counter', () => {
   })
 
   it('loses no writer id to a successor that closes at the same time', async () => {
-    const net = virtualNetwork()
-    const [keeper, writer, reader] = (await net.createCluster(3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [keeper, writer, reader] = (await net.createCluster(3)) as [DataNode, DataNode, DataNode]
     net.addLatency(20, [writer], [reader])
     net.addLatency(50, [writer], [keeper]) // so the reader responds first, and becomes the successor
     const counter = counterOf(keeper)
@@ -117,8 +117,8 @@ describe('a counter', () => {
   })
 
   it('keeps one writer id if a node reopens it before it has finished closing', async () => {
-    const net = virtualNetwork()
-    const [keeper, node] = (await net.createCluster(2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [keeper, node] = (await net.createCluster(2)) as [DataNode, DataNode]
     const counter = counterOf(keeper)
     for (let i = 0; i < 300; i++) {
       const handle = node.crdt('hits', Counter)
@@ -131,8 +131,8 @@ describe('a counter', () => {
   })
 
   it('reports an update as unconfirmed if it has passed to a reopened replica, and no peer has it', async () => {
-    const net = virtualNetwork()
-    const [peer, node] = (await net.createCluster(2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [peer, node] = (await net.createCluster(2)) as [DataNode, DataNode]
     counterOf(peer)
     net.pause(peer)
     const first = node.crdt('hits', Counter)
@@ -143,7 +143,7 @@ describe('a counter', () => {
   })
 
   it('grows by at most 30 bytes per crash', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const keepers = await startKeepers(net, 2)
     const counter = counterOf(keepers[0])
     for (let i = 1; i <= 10; i++) {
@@ -158,8 +158,8 @@ describe('a counter', () => {
   })
 
   it('stays exact if a node that was declared dead keeps counting while all others are replaced', async () => {
-    const net = virtualNetwork()
-    const [first, second, absent] = (await startKeepers(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [first, second, absent] = (await startKeepers(net, 3)) as [DataNode, DataNode, DataNode]
     await runJobs(net, ['a', 'b', 'c'], addOne)
     addOne(absent)
     await expectTotal(net, [first, second, absent], 4)
@@ -167,7 +167,7 @@ describe('a counter', () => {
     await net.until(() => first.member(absent.name)?.status === 'failed')
     const replaced = [first, second]
     for (let i = 0; i < 10; i++) {
-      const old = replaced.shift() as HearsayNode
+      const old = replaced.shift() as DataNode
       await net.settle(old.leave())
       const node = await net.restart(old, { join: replaced[0]?.address })
       for (const writer of [node, absent]) addOne(writer)
@@ -179,8 +179,8 @@ describe('a counter', () => {
   })
 
   it('sends its updates under a new id if the holder of the spare id does not respond', async () => {
-    const net = virtualNetwork()
-    const [lender] = (await startKeepers(net, 1)) as [HearsayNode]
+    const net = dataNetwork()
+    const [lender] = (await startKeepers(net, 1)) as [DataNode]
     await runJobs(net, ['job'], addOne)
     const others = [await net.createNode({ join: 'n0' }), await net.createNode({ join: 'n0' })]
     await expectTotal(net, others, 1)
@@ -193,7 +193,7 @@ describe('a counter', () => {
   })
 
   it('keeps one writer id over restarts of a durable replica, and stays exact if an old folder is restored', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const keepers = await startKeepers(net, 1)
     let node = await net.createNode({ name: 'durable', join: 'n0' })
     const backups = []
@@ -211,8 +211,8 @@ describe('a counter', () => {
   })
 
   it('saves a durable update that waits for a writer id, even if no seed responds', async () => {
-    const net = virtualNetwork()
-    const [seed] = (await startKeepers(net, 1)) as [HearsayNode]
+    const net = dataNetwork()
+    const [seed] = (await startKeepers(net, 1)) as [DataNode]
     net.pause(seed)
     const node = await net.createNode({ join: 'n0' })
     const handle = await net.settle(node.crdt('hits', Counter, { durable: '/hits' }))
@@ -224,8 +224,8 @@ describe('a counter', () => {
   })
 
   it('emits no change event when a writer id is transferred', async () => {
-    const net = virtualNetwork()
-    const [keeper] = (await startKeepers(net, 1)) as [HearsayNode]
+    const net = dataNetwork()
+    const [keeper] = (await startKeepers(net, 1)) as [DataNode]
     const seen: number[] = []
     keeper.crdt('hits', Counter).on('change', ({ value }) => seen.push(value))
     for (let i = 0; i < 3; i++) {
@@ -238,8 +238,8 @@ describe('a counter', () => {
   })
 
   it('finds a spare id whose transfer it has missed', async () => {
-    const net = virtualNetwork()
-    const [holder, heir, writer] = (await net.createCluster(3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [holder, heir, writer] = (await net.createCluster(3)) as [DataNode, DataNode, DataNode]
     const [held, written] = [holder.crdt('hits', Counter), counterOf(writer)]
     const undo = net.partition([writer], [holder, heir])
     const first = heir.crdt('hits', Counter)
@@ -263,7 +263,7 @@ describe('a counter', () => {
   })
 
   it('includes updates that wait for a writer id when a peer is ready', async () => {
-    const net = virtualNetwork({ latency: { kind: 'uniform', minMs: 1, maxMs: 20 } })
+    const net = dataNetwork({ latency: { kind: 'uniform', minMs: 1, maxMs: 20 } })
     const handles = (await net.createCluster(4)).map((node) => node.crdt('hits', Counter))
     for (const { value } of handles.slice(1)) value.add(1)
     const values = handles.map((handle) => handle.ready().then(() => handle.value.value))
@@ -272,17 +272,17 @@ describe('a counter', () => {
 })
 
 it('other types do not grow with short jobs either', async () => {
-  const net = virtualNetwork()
+  const net = dataNetwork()
   const types = { pn: measured(PnCounter), map: measured(OrMap), set: measured(OrSet) }
   const sketches = { top: measured(TopK), dd: measured(DdSketch) }
-  const open = (node: HearsayNode) => ({
+  const open = (node: DataNode) => ({
     pn: node.crdt('pn', types.pn).value,
     map: node.crdt('map', types.map).value,
     set: node.crdt('set', types.set).value,
     top: node.crdt('top', sketches.top).value,
     dd: node.crdt('dd', sketches.dd).value,
   })
-  const write = (node: HearsayNode): void => {
+  const write = (node: DataNode): void => {
     const { pn, map, set, top, dd } = open(node)
     pn.add(-1)
     map.at('likes', PnCounter).add(1)

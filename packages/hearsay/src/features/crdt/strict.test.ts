@@ -4,9 +4,7 @@ import { crdtForger, type Target } from '../../../../../test/simulation/byzantin
 import { YjsDocument } from '../../adapters/yjs/index.ts'
 import { crc32 } from '../../codec/index.ts'
 import { compareValues } from '../../codec/plain-value.ts'
-import type { HearsayNode } from '../../index.ts'
 import { CausalContext } from '../../replication/clocks/causal-context.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import { BoundedCounter } from './protocol/types/bounded-counter.ts'
 import { CounterTable } from './protocol/types/counter-table.ts'
 import { type Crdt, type CrdtState, encodeState } from './protocol/types/crdt.ts'
@@ -21,12 +19,13 @@ import { PnCounter } from './protocol/types/pn-counter.ts'
 import { Stock } from './protocol/types/stock.ts'
 import { TopKState } from './protocol/types/top-k-state.ts'
 import { TopK } from './protocol/types/top-k.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 const DURABLE = { durable: '/data/x' }
 
 /** Starts the honest nodes a, b and c with the value x open, and the attacker m. Quarantine would hide what is tested. */
 async function attacked<S extends CrdtState<S>, Api>(strict: boolean, type: Crdt<S, Api>) {
-  const net = virtualNetwork({ strict })
+  const net = dataNetwork({ strict })
   const warnings: (NodeWarning & { readonly node: string })[] = []
   const states = new Map<string, S>()
   /** Opens the value on a new node, and records its state. */
@@ -214,7 +213,7 @@ describe('CRDTs in strict mode', () => {
   })
 
   it('refuse the updates of a key that they do not trust, and blame no member', async () => {
-    const net = virtualNetwork({ strict: true })
+    const net = dataNetwork({ strict: true })
     const { privateKey, publicKey } = net.operator
     const allow = { guest: publicKey }
     const a = await net.createNode({ name: 'a', strict: { ...net.identity('a'), allow } })
@@ -311,8 +310,8 @@ describe('CRDTs in strict mode', () => {
 describe('a durable CRDT in strict mode', () => {
   /** Stops all nodes, and starts them from their folders in strict mode. */
   async function restartStrict<S extends CrdtState<S>, Api>(
-    net: VirtualNetwork,
-    nodes: HearsayNode[],
+    net: DataNetwork,
+    nodes: DataNode[],
     type: Crdt<S, Api>,
   ) {
     for (const node of nodes) await net.settle(node.close())
@@ -326,8 +325,8 @@ describe('a durable CRDT in strict mode', () => {
   }
 
   async function start<S extends CrdtState<S>, Api>(type: Crdt<S, Api>) {
-    const [net, key] = [virtualNetwork(), new Uint8Array(32)]
-    const nodes: HearsayNode[] = []
+    const [net, key] = [dataNetwork(), new Uint8Array(32)]
+    const nodes: DataNode[] = []
     for (const name of ['a', 'b', 'c']) nodes.push(await net.createNode({ name, key, join: name === 'a' ? [] : 'a' }))
     const handles = await net.settle(Promise.all(nodes.map((node) => node.crdt('x', type, DURABLE))))
     await net.advance(5000)
@@ -363,7 +362,7 @@ describe('a durable CRDT in strict mode', () => {
   })
 
   it('refuses a folder whose content was changed, and one that is opened without strict mode', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const key = new Uint8Array(32)
     const node = await net.createNode({ name: 'a', key, strict: net.identity('a') })
     node.on('warning', () => {})

@@ -1,30 +1,30 @@
 import { describe, expect, it } from 'vitest'
-import { type HearsayNode, OrSet } from '../../index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
+import { OrSet } from '../../index.ts'
 import type { PartitionSettings } from './partition-api.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 /** A cluster of five that records, for each `healed` event, whether all replicas were equal at that moment. */
 class Cluster {
-  readonly net: VirtualNetwork
+  readonly net: DataNetwork
   readonly outcomes: string[] = []
   readonly #partition: PartitionSettings
   /** Returns the contents of each replica, by the name of its data. */
   readonly #replicas = new Map<string, (() => string)[]>()
 
   constructor(seed: number, settings: Partial<PartitionSettings> = {}) {
-    this.net = virtualNetwork({ seed, latency: { kind: 'uniform', minMs: 1, maxMs: 40 } })
+    this.net = dataNetwork({ seed, latency: { kind: 'uniform', minMs: 1, maxMs: 40 } })
     this.#partition = { expected: 5, ...settings }
     this.net.onNode((node) => node.on('healed', ({ isComplete }) => this.#onHealed(node, isComplete)))
   }
 
-  async form(): Promise<HearsayNode[]> {
+  async form(): Promise<DataNode[]> {
     const nodes = await this.net.createCluster(5, { partition: this.#partition })
     await this.net.until(() => nodes.every(({ partition }) => partition?.view.quorumStatus === 'majority'))
     return nodes
   }
 
   /** Opens a store and a CRDT on each of the nodes. Returns a function that writes something new to each replica. */
-  async open(name: string, nodes: readonly HearsayNode[]): Promise<() => Promise<unknown>> {
+  async open(name: string, nodes: readonly DataNode[]): Promise<() => Promise<unknown>> {
     const stores = await this.net.settle(Promise.all(nodes.map((node) => node.store(name))))
     const sets = nodes.map((node) => node.crdt(name, OrSet))
     for (const store of stores) this.#addReplica(`store ${name}`, () => store.digest)
@@ -37,7 +37,7 @@ class Cluster {
   }
 
   /** Waits for one `healed` event from each of the nodes, and expects equal replicas at each. */
-  async expectHealed(nodes: readonly HearsayNode[]): Promise<void> {
+  async expectHealed(nodes: readonly DataNode[]): Promise<void> {
     await this.net.advance(180_000, () => this.outcomes.length >= nodes.length)
     expect(this.outcomes.toSorted()).toEqual(nodes.map(({ name }) => `${name} equal`).sort())
   }
@@ -46,7 +46,7 @@ class Cluster {
     this.#replicas.set(data, [...(this.#replicas.get(data) ?? []), read])
   }
 
-  #onHealed({ name }: HearsayNode, isComplete: boolean): void {
+  #onHealed({ name }: DataNode, isComplete: boolean): void {
     const differing = [...this.#replicas].filter(([, replicas]) => new Set(replicas.map((read) => read())).size > 1)
     const outcome = differing.length === 0 ? 'equal' : `differs in ${differing.map(([data]) => data).join()}`
     this.outcomes.push(`${name} ${isComplete ? outcome : 'incomplete'}`)
@@ -96,7 +96,7 @@ describe('the healed event', () => {
   it('reports incomplete healing if a node that returned is lost again', async () => {
     const cluster = new Cluster(1, { healingTimeoutMs: 60_000 })
     const { net } = cluster
-    const [lost, ...others] = (await cluster.form()) as [HearsayNode, ...HearsayNode[]]
+    const [lost, ...others] = (await cluster.form()) as [DataNode, ...DataNode[]]
     await cluster.open('s', [lost, ...others])
     net.setTimeout(net.partition([lost], others), 30_000)
     for (const node of others) node.once('healing', () => net.partition([lost], others))
@@ -107,7 +107,7 @@ describe('the healed event', () => {
   it('does not wait for a node that leaves during healing', async () => {
     const cluster = new Cluster(1)
     const { net } = cluster
-    const [leaving, ...others] = (await cluster.form()) as [HearsayNode, ...HearsayNode[]]
+    const [leaving, ...others] = (await cluster.form()) as [DataNode, ...DataNode[]]
     const write = await cluster.open('s', others)
     net.setTimeout(net.partition([leaving, ...others.slice(0, 1)], others.slice(1)), 30_000)
     await write()

@@ -1,34 +1,34 @@
 import { describe, expect, it } from 'vitest'
-import { virtualNetwork, type VirtualNetwork } from '../../testing/index.ts'
-import type { HearsayNode, NodeEvent } from '../../index.ts'
+import type { NodeEvent } from '../../index.ts'
 import type { HealingReport, PartitionSettings } from './partition-api.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 /** Creates nodes n0, n1, … and waits until all have a quorum. */
 async function formed(
-  net: VirtualNetwork,
+  net: DataNetwork,
   size: number,
   settings: Partial<PartitionSettings> = {},
-): Promise<HearsayNode[]> {
+): Promise<DataNode[]> {
   const partition: PartitionSettings = { expected: size, policy: 'read-only-minority', ...settings }
-  const nodes: HearsayNode[] = []
+  const nodes: DataNode[] = []
   for (let i = 0; i < size; i++)
     nodes.push(await net.createNode({ name: `n${i}`, join: i === 0 ? [] : 'n0', partition }))
   await net.until(() => nodes.every((node) => node.partition?.view.quorumStatus === 'majority'))
   return nodes
 }
 
-function writers(nodes: readonly HearsayNode[]): string[] {
+function writers(nodes: readonly DataNode[]): string[] {
   return nodes.filter(({ partition }) => partition?.mayWrite).map(({ name }) => name)
 }
 
 describe('partition detection', () => {
   it('makes the minority read-only, lists unreachable members and reports healing', async () => {
-    const net = virtualNetwork({ loss: 0.05 })
+    const net = dataNetwork({ loss: 0.05 })
     const nodes = await formed(net, 5)
     const events: NodeEvent[] = []
     const types = ['partition', 'healing', 'healed'] as const
     const reading = (async () => {
-      for await (const event of (nodes[0] as HearsayNode).events({ types })) events.push(event)
+      for await (const event of (nodes[0] as DataNode).events({ types })) events.push(event)
     })()
     const heal = net.partition(nodes.slice(0, 2), nodes.slice(2))
     await net.advance(20_000)
@@ -41,7 +41,7 @@ describe('partition detection', () => {
     expect(events.at(-1)).toMatchObject({
       report: { isComplete: true, phases: [{ phase: 'membership', done: 5, total: 5 }] },
     })
-    await net.settle((nodes[0] as HearsayNode).close())
+    await net.settle((nodes[0] as DataNode).close())
     await reading
   })
 
@@ -50,9 +50,9 @@ describe('partition detection', () => {
     { size: 3, cut: 1, seed: 1 },
     { size: 4, cut: 2, seed: 2 },
   ])('reports healed only when the stores of all $size nodes are repaired, under load', async ({ size, cut, seed }) => {
-    const net = virtualNetwork({ seed })
+    const net = dataNetwork({ seed })
     const nodes = await formed(net, size)
-    const [first, last] = [nodes[0], nodes.at(-1)] as [HearsayNode, HearsayNode]
+    const [first, last] = [nodes[0], nodes.at(-1)] as [DataNode, DataNode]
     const stores = await Promise.all(nodes.map((node) => node.store('shared')))
     await net.advance(5000)
     const heal = net.partition(nodes.slice(0, cut), nodes.slice(cut))
@@ -77,8 +77,8 @@ describe('partition detection', () => {
   })
 
   it('reports healing as incomplete if the replicas cannot converge', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await formed(net, 2, { healingTimeoutMs: 30_000 })) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await formed(net, 2, { healingTimeoutMs: 30_000 })) as [DataNode, DataNode]
     const [store] = await Promise.all([a.store('s'), b.store('s', { maxKeys: 1 })])
     await net.advance(5000)
     const heal = net.partition([a], [b])
@@ -92,7 +92,7 @@ describe('partition detection', () => {
   })
 
   it('reports a one-way link failure', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await formed(net, 4)
     const cuts: unknown[] = []
     nodes[3]?.on('linkBroken', (link) => cuts.push(link))
@@ -102,11 +102,11 @@ describe('partition detection', () => {
   })
 
   it('does not count a departed member as unreachable, and restores writes after forgetMissing()', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await formed(net, 5)
-    await net.settle((nodes[4] as HearsayNode).leave())
+    await net.settle((nodes[4] as DataNode).leave())
     await net.advance(20_000)
-    const [a, b, ...others] = nodes.slice(0, 4) as [HearsayNode, HearsayNode, ...HearsayNode[]]
+    const [a, b, ...others] = nodes.slice(0, 4) as [DataNode, DataNode, ...DataNode[]]
     expect(a.partition?.view).toEqual({ quorumStatus: 'majority', members: 4, missing: [], brokenLinks: [] })
     for (const node of others) await node.close()
     await net.advance(30_000)
@@ -117,7 +117,7 @@ describe('partition detection', () => {
   })
 
   it('passes member names to a custom policy and ignores members without the option', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const views: unknown[] = []
     const policy = (view: unknown): boolean => views.push(view) > 0
     const [a] = await formed(net, 2, { policy })
@@ -135,8 +135,8 @@ describe('partition detection', () => {
     { fault: 'crash', replacements: 1, writers: 0 },
     { fault: 'cutPower', replacements: 2, writers: 0 },
   ] as const)('has $writers writers after two times $fault and $replacements new nodes', async (expected) => {
-    const net = virtualNetwork()
-    const [survivor, ...lost] = (await formed(net, 3)) as [HearsayNode, ...HearsayNode[]]
+    const net = dataNetwork()
+    const [survivor, ...lost] = (await formed(net, 3)) as [DataNode, ...DataNode[]]
     const partition = { expected: 3, policy: 'read-only-minority' } as const
     const findings = (): unknown[] => survivor.findings().filter(({ code }) => code === 'ERR_NO_QUORUM')
     for (const node of lost) net[expected.fault](node)
@@ -153,7 +153,7 @@ describe('partition detection', () => {
   })
 
   it('does not replace members whose refusals only some nodes see', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const lost = (await formed(net, 3)).slice(1)
     const partition = { expected: 3, policy: 'read-only-minority' } as const
     for (const node of lost) net.crash(node)
@@ -164,7 +164,7 @@ describe('partition detection', () => {
   })
 
   it('forms no second majority from new nodes that cannot reach the cluster', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const old = await formed(net, 3)
     const partition = { expected: 3, policy: 'read-only-minority' } as const
     for (const name of ['x', 'y', 'z'])
@@ -176,8 +176,8 @@ describe('partition detection', () => {
   })
 
   it('sends nothing to a voter that has failed', async () => {
-    const net = virtualNetwork()
-    const [a, b, c] = (await formed(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b, c] = (await formed(net, 3)) as [DataNode, DataNode, DataNode]
     const warnings: string[] = []
     for (const node of [a, b]) node.on('warning', ({ code }) => warnings.push(code))
     net.cutPower(c)
@@ -186,8 +186,8 @@ describe('partition detection', () => {
   })
 
   it('may not write in the tick in which a long pause ends', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await formed(net, 3)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await formed(net, 3)) as [DataNode, DataNode]
     for (const node of [a, b]) net.block(node, 20_000)
     expect([a.partition?.mayWrite, b.partition?.view.quorumStatus]).toEqual([false, 'minority'])
   })

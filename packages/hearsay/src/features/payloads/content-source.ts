@@ -3,13 +3,13 @@ import type { PeerId } from '../../core/env.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import { withChunkBuffer } from './chunk-buffers.ts'
 import type { Content } from './content.ts'
-import type { Bulk } from './protocol/payload-exchange.ts'
-import type { BulkEvent } from './protocol/events.ts'
+import type { PayloadExchange } from './protocol/payload-exchange.ts'
+import type { PayloadsEvent } from './protocol/events.ts'
 import type { PartSource } from './protocol/part-store.ts'
 
 /** The parts of a node that a transfer uses. */
 export interface TransferContext extends Pick<PluginContext, 'host' | 'run'> {
-  readonly bulk: MountedProtocol<Bulk, BulkEvent>
+  readonly exchange: MountedProtocol<PayloadExchange, PayloadsEvent>
 }
 
 /** Called when content cannot be read for a peer. */
@@ -33,7 +33,7 @@ export class ContentSource implements PartSource {
 
   async #serve(chunk: number, to: PeerId, respond: (bytes: Uint8Array | undefined) => void): Promise<void> {
     try {
-      await this.#context.bulk.drained({ to })
+      await this.#context.exchange.drained({ to })
       await withChunkBuffer(async (buffer) => {
         respond(await this.#content.read(chunk, buffer)) // the transport copies the bytes
       })

@@ -41,24 +41,24 @@ export class Download {
    */
   async run(): Promise<Content> {
     const { id, path, operation, context } = this.#setup
-    const bulk = context.bulk.layer
+    const exchange = context.exchange.layer
     let target: TargetFile | undefined
     try {
       this.#startIdleTimeout()
       const found = new Promise<Manifest>((resolve) => (this.onFound = resolve))
-      context.run(() => bulk.lookUp(hexToBytes(id)))
+      context.run(() => exchange.lookUp(hexToBytes(id)))
       const manifest = await operation.race(found)
       checkSize(id, manifest.size, this.#setup.options)
       target = new TargetFile(context.host, path, { id, size: manifest.size }, operation)
       const store = this.#createStore(target)
       const done = new Promise<void>((resolve) => (this.onDone = resolve))
-      context.run(() => bulk.fetch(manifest, store))
+      context.run(() => exchange.fetch(manifest, store))
       await operation.race(done)
       await operation.track(target.finish())
       operation.throwIfFailed()
       return target
     } catch (error) {
-      context.run(() => bulk.close(id))
+      context.run(() => exchange.close(id))
       await target?.close()
       throw error
     }

@@ -1,16 +1,17 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import type { HearsayNode, LeaveResult } from '../../index.ts'
-import { type MemoryDisk, type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
+import type { LeaveResult } from '../../index.ts'
+import type { MemoryDisk } from '../../testing/index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
-type Three = [HearsayNode, HearsayNode, HearsayNode]
+type Three = [DataNode, DataNode, DataNode]
 const SLOW = { bandwidth: { bytesPerSecond: 200_000 } }
 const BYTES = new Uint8Array(600_000).fill(7)
 
-async function cluster(net: VirtualNetwork): Promise<Three> {
+async function cluster(net: DataNetwork): Promise<Three> {
   return (await net.createCluster(3, (i) => ({ name: 'abc'[i] as string }))) as Three
 }
 
-function accept(node: HearsayNode): HearsayNode {
+function accept(node: DataNode): DataNode {
   node.acceptPayloads(({ id, size }) => node.fetch(id, `/${id}`, { maxBytes: size }))
   return node
 }
@@ -21,7 +22,7 @@ function reasons({ unconfirmed }: LeaveResult): string[] {
 
 describe('leave() with payloads', () => {
   it('reports exactly the payloads that no other member holds', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await cluster(net)
     net.disk(a).writeFile('/file', 'on disk')
     const [file, bytes, copied] = await net.settle(
@@ -41,7 +42,7 @@ describe('leave() with payloads', () => {
   })
 
   it('serves all fetches of a payload that a short job has announced', async () => {
-    const net = virtualNetwork({ latency: 20, ...SLOW })
+    const net = dataNetwork({ latency: 20, ...SLOW })
     const nodes = await cluster(net)
     const fetches: Promise<{ size: number }>[] = []
     for (const node of nodes) node.topic('models').on('message', ({ text }) => fetches.push(node.fetch(text, '/model')))
@@ -52,21 +53,21 @@ describe('leave() with payloads', () => {
   })
 
   it('keeps payloads while all nodes are replaced twice', async () => {
-    const net = virtualNetwork({ latency: 5 })
+    const net = dataNetwork({ latency: 5 })
     const nodes = (await cluster(net)).map(accept)
     const shared = await net.settle(Promise.all(nodes.map((node, i) => node.share(BYTES.subarray(0, i * 70_000)))))
     for (let i = 0; i < 6; i++) {
-      expect(reasons(await net.settle((nodes.shift() as HearsayNode).leave()))).toEqual([])
-      nodes.push(accept(await net.createNode({ join: (nodes[0] as HearsayNode).address })))
+      expect(reasons(await net.settle((nodes.shift() as DataNode).leave()))).toEqual([])
+      nodes.push(accept(await net.createNode({ join: (nodes[0] as DataNode).address })))
     }
     const fetched = await net.settle(
-      Promise.all(shared.map(({ id }, i) => (nodes[2] as HearsayNode).fetch(id, `/${i}`))),
+      Promise.all(shared.map(({ id }, i) => (nodes[2] as DataNode).fetch(id, `/${i}`))),
     )
     expect(fetched.map(({ size }) => size)).toEqual([0, 70_000, 140_000])
   })
 
   it('does not count a member that is leaving too', async () => {
-    const net = virtualNetwork({ latency: 5 })
+    const net = dataNetwork({ latency: 5 })
     const [a, b] = await cluster(net)
     await net.settle(Promise.all([a, b].map((node) => accept(node).share(BYTES))))
     const results = await net.settle(Promise.all([a.leave(), b.leave()]))
@@ -79,7 +80,7 @@ describe('leave() with payloads', () => {
     ['removed', (disk) => disk.remove('/copy')],
   ])('and a holder whose file was %s', (_, damage) => {
     it.each(['fetched', 'shared'])('reports the payload, and the holder drops its %s copy', async (origin) => {
-      const net = virtualNetwork()
+      const net = dataNetwork()
       const [a, b] = await cluster(net)
       const warnings: string[] = []
       b.on('warning', ({ message }) => warnings.push(message))
@@ -92,7 +93,7 @@ describe('leave() with payloads', () => {
     })
 
     it('hands the payload over again', async () => {
-      const net = virtualNetwork()
+      const net = dataNetwork()
       const [a, b, c] = await cluster(net)
       b.acceptPayloads(({ id }) => b.fetch(id, '/copy'))
       const { id } = await net.settle(a.share(BYTES))
@@ -105,7 +106,7 @@ describe('leave() with payloads', () => {
   })
 
   it('does not count bytes that the handler has shared and then modified', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await cluster(net)
     const copy = BYTES.slice()
     b.acceptPayloads(() => b.share(copy).then(() => copy.fill(0)))
@@ -114,7 +115,7 @@ describe('leave() with payloads', () => {
   })
 
   it('tries the next member if one declines, fails or is silent', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, declines, fails] = await cluster(net)
     const [accepts, silent] = [accept(await net.createNode({ join: 'a' })), await net.createNode({ join: 'a' })]
     await net.advance(2000)
@@ -132,7 +133,7 @@ describe('leave() with payloads', () => {
   it('asks more members than it does at once, without a warning from Node.js', async () => {
     const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
     onTestFinished(() => emitWarning.mockRestore())
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await net.createCluster(20)) as Three
     accept(b)
     await net.settle(a.share(Uint8Array.of(1)))
@@ -140,7 +141,7 @@ describe('leave() with payloads', () => {
   })
 
   it('reports a handover that takes too long', async () => {
-    const net = virtualNetwork(SLOW)
+    const net = dataNetwork(SLOW)
     const [a, b] = await cluster(net)
     accept(b)
     await net.settle(a.share(BYTES))
@@ -148,7 +149,7 @@ describe('leave() with payloads', () => {
   })
 
   it('hands over as many payloads as a node may have', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = await cluster(net)
     accept(b)
     await net.settle(Promise.all(Array.from({ length: 256 }, (_, i) => a.share(Uint8Array.of(i)))))

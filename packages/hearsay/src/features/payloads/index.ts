@@ -1,3 +1,4 @@
+import { checkNoOptions } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
 import type { FetchOptions, PayloadOfferHandler, PayloadStats, ShareOptions } from './payload-api.ts'
 import { Payloads } from './payloads.ts'
@@ -11,8 +12,8 @@ export type {
 } from './payload-api.ts'
 export { SharedPayload } from './shared-payload.ts'
 
-/** The methods that {@link blobs} adds to a node. */
-export interface BlobsApi {
+/** The methods that {@link payloads} adds to a node. */
+export interface PayloadsApi {
   /**
    * Makes a file or byte array available for other members to {@link fetch} until the returned handle is closed. Send
    * its `id` to those members, for example on a topic.
@@ -57,30 +58,33 @@ export interface BlobsApi {
   acceptPayloads(handler: PayloadOfferHandler): () => void
 }
 
-/** The fields that {@link blobs} adds to `node.stats()`. */
-export interface BlobsStats {
+/** The fields that {@link payloads} adds to `node.stats()`. */
+export interface PayloadsStats {
   readonly payloads: PayloadStats
 }
 
 /**
- * Adds peer-to-peer transfers of files and other data that is too large for a message. It is a default plugin.
+ * Adds peer-to-peer transfers of files and other data that is too large for a message, between the members that have this
+ * plugin.
  *
  * @example
- * function setup(context: PluginContext): void {
- *   context.hook('start', async () => void (await context.use(blobs()).share('model.bin')))
- * }
+ * import { payloads } from 'hearsay/plugins'
+ *
+ * const node = await createNode({ plugins: [payloads()] })
+ * const { id } = await node.share('model.bin')
  */
-export function blobs(): Plugin<BlobsApi, never, BlobsStats> {
+export function payloads(...none: []): Plugin<PayloadsApi, never, PayloadsStats> {
+  checkNoOptions('payloads', none, 'node.share() or node.fetch()')
   return {
-    name: 'blobs',
+    name: 'payloads',
     setup(context) {
-      const payloads = new Payloads(context)
-      context.stats(() => ({ payloads: payloads.stats() }))
-      context.hook('close', () => payloads.close())
+      const transfers = new Payloads(context)
+      context.stats(() => ({ payloads: transfers.stats() }))
+      context.hook('close', () => transfers.close())
       return {
-        share: (pathOrBytes, options = {}) => payloads.share(pathOrBytes, options),
-        fetch: (id, path, options = {}) => payloads.fetch(id, path, options),
-        acceptPayloads: (handler) => payloads.handover.accept(handler),
+        share: (pathOrBytes, options = {}) => transfers.share(pathOrBytes, options),
+        fetch: (id, path, options = {}) => transfers.fetch(id, path, options),
+        acceptPayloads: (handler) => transfers.handover.accept(handler),
       }
     },
   }

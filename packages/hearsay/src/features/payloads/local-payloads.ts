@@ -1,5 +1,5 @@
 import type { PluginContext } from '../../node/plugin.ts'
-import type { Bulk } from './protocol/payload-exchange.ts'
+import type { PayloadExchange } from './protocol/payload-exchange.ts'
 import type { OnContentError } from './content-source.ts'
 import type { Content } from './content.ts'
 import { SharedPayload } from './shared-payload.ts'
@@ -15,12 +15,12 @@ export interface LocalPayload {
 /** The payloads that a node shares. Each is reference-counted and shared until its last handle is closed. */
 export class LocalPayloads {
   readonly #context: PluginContext
-  readonly #bulk: Bulk
+  readonly #exchange: PayloadExchange
   readonly #payloads = new Map<string, LocalPayload>()
 
-  constructor(context: PluginContext, bulk: Bulk) {
+  constructor(context: PluginContext, exchange: PayloadExchange) {
     this.#context = context
-    this.#bulk = bulk
+    this.#exchange = exchange
   }
 
   get size(): number {
@@ -29,7 +29,7 @@ export class LocalPayloads {
 
   /** Whether a peer is fetching one of the payloads. */
   get isUploading(): boolean {
-    return this.#bulk.isUploading
+    return this.#exchange.isUploading
   }
 
   all(): Iterable<LocalPayload> {
@@ -66,7 +66,7 @@ export class LocalPayloads {
 
   /** Notifies peers that this node no longer shares any payload. */
   leave(): void {
-    for (const id of this.#payloads.keys()) this.#context.run(() => this.#bulk.close(id))
+    for (const id of this.#payloads.keys()) this.#context.run(() => this.#exchange.close(id))
   }
 
   async close(): Promise<void> {
@@ -76,7 +76,7 @@ export class LocalPayloads {
   async #drop(payload: LocalPayload): Promise<void> {
     if (this.#payloads.get(payload.id) !== payload) return
     this.#payloads.delete(payload.id)
-    this.#context.run(() => this.#bulk.close(payload.id))
+    this.#context.run(() => this.#exchange.close(payload.id))
     await payload.content.close()
   }
 }

@@ -1,19 +1,18 @@
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode } from '../../index.ts'
-import { virtualNetwork } from '../../testing/index.ts'
+import { dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 const [ONES, TWOS] = [1, 2].map((byte) => Buffer.alloc(1_500_000, byte)) as [Buffer, Buffer]
 
 /** Creates a node that shares two payloads over a slow link, and two nodes that have the same disk. */
 async function setUp() {
-  const net = virtualNetwork({ bandwidth: { bytesPerSecond: 200_000 } })
+  const net = dataNetwork({ bandwidth: { bytesPerSecond: 200_000 } })
   const source = await net.createNode({ name: 'source' })
   const a = await net.createNode({ join: 'source' })
   const disk = net.disk(a)
   const b = await net.createNode({ join: 'source', disk })
   const [ones, twos] = await net.settle(Promise.all([source.share(ONES), source.share(TWOS)]))
   const hasFile = (bytes: Buffer): boolean => bytes.equals(disk.readFile('/file') ?? new Uint8Array(0))
-  const fetch = (node: HearsayNode, id: string, bytes: Buffer): Promise<boolean | string> =>
+  const fetch = (node: DataNode, id: string, bytes: Buffer): Promise<boolean | string> =>
     node.fetch(id, '/file', { idleTimeoutMs: 5000 }).then(
       () => hasFile(bytes),
       ({ code }) => code as string,

@@ -1,8 +1,7 @@
 import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode } from '../../index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import type { PayloadProgress } from './payload-api.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 const CHUNK = 65_536
 
@@ -14,13 +13,13 @@ function payload(size: number, seed = 1): Buffer {
 }
 
 /** Returns whether a file on a node's disk has these contents. */
-function hasFile(net: VirtualNetwork, node: HearsayNode, path: string, bytes: Buffer): boolean {
+function hasFile(net: DataNetwork, node: DataNode, path: string, bytes: Buffer): boolean {
   const contents = net.disk(node).readFile(path)
   return contents !== undefined && bytes.equals(contents)
 }
 
-async function cluster(net: VirtualNetwork, size: number): Promise<HearsayNode[]> {
-  const nodes: HearsayNode[] = []
+async function cluster(net: DataNetwork, size: number): Promise<DataNode[]> {
+  const nodes: DataNode[] = []
   for (let i = 0; i < size; i++) {
     nodes.push(await net.createNode({ name: `n${i}`, ...(i === 0 ? {} : { join: 'n0' }) }))
   }
@@ -30,8 +29,8 @@ async function cluster(net: VirtualNetwork, size: number): Promise<HearsayNode[]
 
 describe('large payloads', () => {
   it('copies a shared file to the nodes that fetch it, and reports progress', async () => {
-    const net = virtualNetwork()
-    const nodes = (await cluster(net, 6)) as [HearsayNode, HearsayNode, ...HearsayNode[]]
+    const net = dataNetwork()
+    const nodes = (await cluster(net, 6)) as [DataNode, DataNode, ...DataNode[]]
     const bytes = payload(20 * CHUNK + 77)
     net.disk(nodes[0]).writeFile('/source', bytes)
     const hashed: number[] = []
@@ -43,13 +42,13 @@ describe('large payloads', () => {
     const fetched = await net.settle(
       Promise.all(
         [1, 2, 5].map((n) =>
-          (nodes[n] as HearsayNode).fetch(shared.id, `/copy${n}`, {
+          (nodes[n] as DataNode).fetch(shared.id, `/copy${n}`, {
             onProgress: (progress) => n === 1 && reported.push(progress),
           }),
         ),
       ),
     )
-    for (const n of [1, 2, 5]) expect(hasFile(net, nodes[n] as HearsayNode, `/copy${n}`, bytes)).toBe(true)
+    for (const n of [1, 2, 5]) expect(hasFile(net, nodes[n] as DataNode, `/copy${n}`, bytes)).toBe(true)
     expect(fetched.map(({ id, size }) => [id, size])).toEqual([1, 2, 5].map(() => [shared.id, shared.size]))
     expect(reported[0]).toEqual({ size: bytes.length, bytes: 0, fetched: 0 })
     expect(reported.at(-1)).toEqual({ size: bytes.length, bytes: bytes.length, fetched: bytes.length })
@@ -58,8 +57,8 @@ describe('large payloads', () => {
   })
 
   it('is served by nodes that fetched it after the original closes, and is unavailable once all have closed', async () => {
-    const net = virtualNetwork()
-    const [a, b, c, d] = (await cluster(net, 4)) as [HearsayNode, HearsayNode, HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b, c, d] = (await cluster(net, 4)) as [DataNode, DataNode, DataNode, DataNode]
     const bytes = payload(3 * CHUNK)
     const first = await net.settle(a.share(bytes))
     const second = await net.settle(b.fetch(first.id, '/b'))
@@ -72,8 +71,8 @@ describe('large payloads', () => {
   })
 
   it('resumes from the partial file, and downloads nothing if the file is complete', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await cluster(net, 2)) as [DataNode, DataNode]
     const bytes = payload(30 * CHUNK)
     const { id } = await net.settle(a.share(bytes))
     const path = '/copy'
@@ -96,8 +95,8 @@ describe('large payloads', () => {
   })
 
   it('takes longer than the idle timeout as long as data keeps arriving', async () => {
-    const net = virtualNetwork({ latency: { kind: 'uniform', minMs: 40, maxMs: 50 } })
-    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork({ latency: { kind: 'uniform', minMs: 40, maxMs: 50 } })
+    const [a, b] = (await cluster(net, 2)) as [DataNode, DataNode]
     const { id } = await net.settle(a.share(payload(120 * CHUNK)))
     const startedAt = net.now
     await net.settle(b.fetch(id, '/copy', { idleTimeoutMs: 2000 }))
@@ -105,8 +104,8 @@ describe('large payloads', () => {
   })
 
   it('transfers payloads that are empty or smaller than a chunk', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await cluster(net, 2)) as [DataNode, DataNode]
     for (const size of [0, 1, 1000]) {
       const { id } = await net.settle(a.share(payload(size)))
       await net.settle(b.fetch(id, `/${size}`))
@@ -115,8 +114,8 @@ describe('large payloads', () => {
   })
 
   it('copies a payload that the node already has, and shares it until the last handle is closed', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await cluster(net, 2)) as [DataNode, DataNode]
     const bytes = payload(2 * CHUNK + 5)
     net.disk(a).writeFile('/source', bytes)
     const first = await net.settle(a.share('/source'))
@@ -134,8 +133,8 @@ describe('large payloads', () => {
   })
 
   it('stops sharing a file that was modified, and emits a warning', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await cluster(net, 2)) as [DataNode, DataNode]
     const warnings: NodeWarning[] = []
     a.on('warning', (warning) => warnings.push(warning))
     const path = '/source'
@@ -149,8 +148,8 @@ describe('large payloads', () => {
   })
 
   it('repairs a truncated or corrupt local file', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await cluster(net, 2)) as [DataNode, DataNode]
     const bytes = payload(4 * CHUNK)
     const { id } = await net.settle(a.share(bytes))
     const path = '/copy'
@@ -164,8 +163,8 @@ describe('large payloads', () => {
 
   // regression: payload-stale-local-copy
   it.each([0, 50])('downloads a payload again if its copy was damaged %i ms after the fetch', async (delayMs) => {
-    const net = virtualNetwork()
-    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await cluster(net, 2)) as [DataNode, DataNode]
     const bytes = payload(3 * CHUNK)
     const { id } = await net.settle(a.share(bytes))
     await net.settle(b.fetch(id, '/copy'))
@@ -179,8 +178,8 @@ describe('large payloads', () => {
 
   // regression: payload-stale-local-copy
   it('shares a copy of a payload whose first file was overwritten', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await cluster(net, 2)) as [DataNode, DataNode]
     const bytes = payload(3 * CHUNK)
     net.disk(a).writeFile('/latest', bytes)
     const first = await net.settle(a.share('/latest'))
@@ -194,8 +193,8 @@ describe('large payloads', () => {
   })
 
   it('stops when its signal aborts or its node closes', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await cluster(net, 2)) as [DataNode, DataNode]
     const abort = new AbortController()
     const shared = await net.settle(a.share(payload(9), { signal: abort.signal }))
     const waiting = b.fetch('0'.repeat(64), '/x')
@@ -211,8 +210,8 @@ describe('large payloads', () => {
   })
 
   it('rejects with a specific code for file errors and invalid arguments', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await cluster(net, 2)) as [DataNode, DataNode]
     const expectRejection = async (action: Promise<unknown>, code: string): Promise<void> =>
       expect(net.settle(action)).rejects.toMatchObject({ code, name: 'HearsayError' })
     await expectRejection(a.share('/nothing'), 'ERR_NO_SUCH_FILE')
@@ -229,9 +228,9 @@ describe('large payloads', () => {
   })
 
   it('accepts a payload of exactly maxBytes and rejects a larger one, whether it is remote or local', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await cluster(net, 2)
-    const { id } = await net.settle((nodes[0] as HearsayNode).share(payload(CHUNK + 1)))
+    const { id } = await net.settle((nodes[0] as DataNode).share(payload(CHUNK + 1)))
     for (const node of nodes) {
       await expect(net.settle(node.fetch(id, '/copy', { maxBytes: CHUNK }))).rejects.toMatchObject({
         code: 'ERR_TOO_LARGE',
@@ -241,8 +240,8 @@ describe('large payloads', () => {
   })
 
   it('rejects a payload that does not fit on the disk before writing anything', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await cluster(net, 2)) as [DataNode, DataNode]
     const { id } = await net.settle(a.share(payload(2 * CHUNK)))
     net.disk(b).fill(CHUNK)
     await expect(net.settle(b.fetch(id, '/x'))).rejects.toMatchObject({ code: 'ERR_DISK_FULL' })
@@ -250,8 +249,8 @@ describe('large payloads', () => {
   })
 
   it.each(['share', 'download', 'local copy'])('warns of a progress callback that throws in a %s', async (kind) => {
-    const net = virtualNetwork()
-    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await cluster(net, 2)) as [DataNode, DataNode]
     const { id } = await net.settle(a.share(payload(CHUNK)))
     const node = kind === 'download' ? b : a
     const warnings: string[] = []
@@ -266,7 +265,7 @@ describe('large payloads', () => {
   })
 
   it('works between nodes that have broadcasts disabled', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const a = await net.createNode({ name: 'a', broadcasts: false })
     const b = await net.createNode({ name: 'b', broadcasts: false, join: 'a' })
     const { id } = await net.settle(a.share(payload(CHUNK)))

@@ -14,9 +14,9 @@ import { Handover } from './handover.ts'
 import { type LocalPayload, LocalPayloads } from './local-payloads.ts'
 import { type FetchOptions, isPayloadId, MAX_PAYLOADS, type PayloadStats, type ShareOptions } from './payload-api.ts'
 import { PayloadFile } from './payload-file.ts'
-import { Bulk } from './protocol/payload-exchange.ts'
+import { PayloadExchange } from './protocol/payload-exchange.ts'
 import { createManifest, MAX_BYTES, payloadId } from './protocol/manifest.ts'
-import { BULK_PROTOCOL } from './protocol/protocol.ts'
+import { PAYLOADS_PROTOCOL } from './protocol/protocol.ts'
 import type { SharedPayload } from './shared-payload.ts'
 
 const SHARE_OPTION_TYPES: OptionTypes<ShareOptions> = { signal: ['object'], onProgress: ['function'] }
@@ -35,7 +35,7 @@ export class Payloads {
   readonly handover: Handover
   readonly #context: PluginContext
   readonly #transfer: TransferContext
-  readonly #bulk: Bulk
+  readonly #exchange: PayloadExchange
   readonly #local: LocalPayloads
   readonly #fetches = new Map<string, Fetch>()
   readonly #operations = new Set<Operation>()
@@ -45,19 +45,19 @@ export class Payloads {
   constructor(context: PluginContext) {
     this.#context = context
     const discovery = context.use(rendezvous())
-    const bulk = context.mount(
-      BULK_PROTOCOL,
-      (env) => new Bulk(env, discovery.layer, sha256, { maxTransfers: MAX_PAYLOADS }),
+    const exchange = context.mount(
+      PAYLOADS_PROTOCOL,
+      (env) => new PayloadExchange(env, discovery.layer, sha256, { maxTransfers: MAX_PAYLOADS }),
       { listensTo: [discovery] },
     )
-    bulk.on('bulk-found', ({ key, manifest }) => this.#fetches.get(key)?.download.onFound(manifest))
-    bulk.on('bulk-done', ({ key }) => this.#fetches.get(key)?.download.onDone())
-    this.#bulk = bulk.layer
-    this.#transfer = { host: context.host, run: (action) => context.run(action), bulk }
-    this.#local = new LocalPayloads(context, bulk.layer)
+    exchange.on('payload-found', ({ key, manifest }) => this.#fetches.get(key)?.download.onFound(manifest))
+    exchange.on('payload-done', ({ key }) => this.#fetches.get(key)?.download.onDone())
+    this.#exchange = exchange.layer
+    this.#transfer = { host: context.host, run: (action) => context.run(action), exchange }
+    this.#local = new LocalPayloads(context, exchange.layer)
     this.handover = new Handover(context, {
       local: this.#local,
-      peers: () => bulk.peers.sample(bulk.peers.neighbors.length).map((peer) => nameOf(context, peer)),
+      peers: () => exchange.peers.sample(exchange.peers.neighbors.length).map((peer) => nameOf(context, peer)),
       fetched: (id) => this.#fetches.get(id)?.settled,
       verify: (ids) => this.#verify(ids),
       cancelCalls: () => this.#cancelCalls('the node is leaving'),
@@ -65,7 +65,7 @@ export class Payloads {
   }
 
   stats(): PayloadStats {
-    return { offered: this.#local.size, fetching: this.#fetches.size, ...this.#bulk.counters }
+    return { offered: this.#local.size, fetching: this.#fetches.size, ...this.#exchange.counters }
   }
 
   async share(source: string | Uint8Array, options: ShareOptions): Promise<SharedPayload> {
@@ -157,7 +157,7 @@ export class Payloads {
     }
     this.#checkCapacity()
     const source = new ContentSource(this.#transfer, content, this.#local.onError)
-    this.#context.run(() => this.#bulk.offer(manifest, hashes, source))
+    this.#context.run(() => this.#exchange.offer(manifest, hashes, source))
     return this.#local.open(this.#local.add(id, content), signal)
   }
 

@@ -3,14 +3,14 @@ import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from '
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { createNode } from '../../index.ts'
+import { createDataNode } from '../../../../../test/support/data-node.ts'
 
 it('transfers a file over real sockets, and reports the errors of a real file system', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-payloads-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const a = await createNode({ name: 'a', bind: '127.0.0.1:0' })
+  const a = await createDataNode({ name: 'a', bind: '127.0.0.1:0' })
   onTestFinished(() => a.close())
-  const b = await createNode({ name: 'b', bind: '127.0.0.1:0', join: a.address })
+  const b = await createDataNode({ name: 'b', bind: '127.0.0.1:0', join: a.address })
   onTestFinished(() => b.close())
   const bytes = randomBytes(3_000_000)
   writeFileSync(join(folder, 'source'), bytes)
@@ -26,7 +26,7 @@ it('transfers a file over real sockets, and reports the errors of a real file sy
 it('starts to share a sparse file of 110 GiB, and rejects one that is a byte larger', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-payloads-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const node = await createNode({ bind: '127.0.0.1:0' })
+  const node = await createDataNode({ bind: '127.0.0.1:0' })
   onTestFinished(() => node.close())
   const path = join(folder, 'sparse')
   writeFileSync(path, '')

@@ -1,27 +1,21 @@
 import { ByteWriter } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import type {
-  HearsayNode,
-  OpenStoreOptions,
-  ReplicatedStore,
-  RestoreChange,
-  RestoreOptions,
-  RestoreResult,
-} from '../../index.ts'
-import { type MemoryDisk, virtualNetwork } from '../../testing/index.ts'
+import type { OpenStoreOptions, ReplicatedStore, RestoreChange, RestoreOptions, RestoreResult } from '../../index.ts'
+import type { MemoryDisk } from '../../testing/index.ts'
 import { withChecksum } from './protocol/replica/checksum.ts'
+import { dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 const DAY_MS = 86_400_000
 const NOTHING = { restored: 0, deleted: 0, quarantined: 0, skipped: 0 }
 
 interface Replica {
-  readonly node: HearsayNode
+  readonly node: DataNode
   readonly store: ReplicatedStore
   readonly disk: MemoryDisk
 }
 
 class Cluster {
-  readonly net = virtualNetwork()
+  readonly net = dataNetwork()
   #count = 0
 
   /** Starts a replica, in a new cluster unless it has a seed. */

@@ -1,22 +1,22 @@
 import { describe, expect, it } from 'vitest'
 import { SlowStorage } from '../../../../../test/support/slow-storage.ts'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
-import type { HearsayNode, ReplicatedStore } from '../../index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
+import type { ReplicatedStore } from '../../index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 interface Replica {
-  readonly node: HearsayNode
+  readonly node: DataNode
   readonly store: ReplicatedStore
 }
 
-async function startReplicas(net: VirtualNetwork, count: number): Promise<Replica[]> {
+async function startReplicas(net: DataNetwork, count: number): Promise<Replica[]> {
   const nodes = await createConnectedCluster(net, count)
   const replicas = await Promise.all(nodes.map(async (node) => ({ node, store: await node.store('s') })))
   await net.settle(Promise.all(replicas.map(({ store }) => store.ready())))
   return replicas
 }
 
-async function join(net: VirtualNetwork, name: string, seed: Replica): Promise<Replica> {
+async function join(net: DataNetwork, name: string, seed: Replica): Promise<Replica> {
   const node = await net.createNode({ name, join: seed.node.address })
   return { node, store: await node.store('s') }
 }
@@ -24,7 +24,7 @@ async function join(net: VirtualNetwork, name: string, seed: Replica): Promise<R
 describe('a store on a leaving node', () => {
   // regression: store-leave-loses-writes
   it('hands over more than it could push', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [stays, writer] = (await startReplicas(net, 2)) as [Replica, Replica]
     for (let i = 0; i < 100; i++) await writer.store.set(`k${i}`, new Uint8Array(100_000).fill(i))
     expect(await net.settle(writer.node.leave())).toEqual({ unconfirmed: [] })
@@ -33,7 +33,7 @@ describe('a store on a leaving node', () => {
 
   // regression: short-job-loses-write
   it('hands over a write that was made before the node had joined', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [stays] = (await startReplicas(net, 1)) as [Replica]
     for (let i = 0; i < 6; i++) {
       const job = await join(net, `job${i}`, stays)
@@ -44,7 +44,7 @@ describe('a store on a leaving node', () => {
   })
 
   it.each([1, 2, 3, 4, 5])('survives replacing all nodes without a pause, two at a time (seed %i)', async (seed) => {
-    const net = virtualNetwork({ seed, loss: 0.02 })
+    const net = dataNetwork({ seed, loss: 0.02 })
     let replicas = await startReplicas(net, 3)
     for (let round = 0; round < 8; round++) {
       const [first, second, stays] = replicas as [Replica, Replica, Replica]
@@ -57,7 +57,7 @@ describe('a store on a leaving node', () => {
   })
 
   it('turns to another peer if the first is frozen', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [leaver, ...others] = (await startReplicas(net, 3)) as [Replica, Replica, Replica]
     net.pause(others[0].node)
     await leaver.store.set('key', 'value')
@@ -66,8 +66,8 @@ describe('a store on a leaving node', () => {
   })
 
   it('prefers a durable peer for its durable records', async () => {
-    const net = virtualNetwork()
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b, c] = (await createConnectedCluster(net, 3)) as [DataNode, DataNode, DataNode]
     const quiet = { fanout: 0, periodMs: 86_400_000 }
     const durable = { ...quiet, durable: '/s' }
     const stores = [await a.store('s', durable), await b.store('s', quiet), await c.store('s', durable)]
@@ -79,8 +79,8 @@ describe('a store on a leaving node', () => {
   })
 
   it('is reported if it is durable and only in-memory replicas remain', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as [DataNode, DataNode]
     const [durable, inMemory] = [await a.store('s', { durable: '/s' }), await b.store('s')]
     await durable.set('key', 'value')
     const message = expect.stringContaining('only in-memory replicas') as string
@@ -89,7 +89,7 @@ describe('a store on a leaving node', () => {
   })
 
   it('refuses writes once it has begun, and still serves reads', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [leaver, peer] = (await startReplicas(net, 2)) as [Replica, Replica]
     await leaver.store.set('key', 'value')
     net.pause(peer.node)
@@ -104,7 +104,7 @@ describe('a store on a leaving node', () => {
   })
 
   it('is reported by at least one node if all replicas leave at once', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const replicas = await startReplicas(net, 3)
     await net.settle(replicas[0]?.store.set('key', 'value', { replicas: 3 }) as Promise<void>)
     const results = await net.settle(Promise.all(replicas.map(({ node }) => node.leave())))
@@ -114,7 +114,7 @@ describe('a store on a leaving node', () => {
   })
 
   it('is reported without a wait if the node is alone, unless it is empty', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode()
     await node.store('empty')
     await (await node.store('s', { durable: '/s' })).set('key', 'value')
@@ -126,7 +126,7 @@ describe('a store on a leaving node', () => {
 
 describe('ReplicatedStore.close', () => {
   it('hands the records over, and lets the store be opened again', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [closer, peer] = (await startReplicas(net, 2)) as [Replica, Replica]
     const heal = net.partition([closer.node], [peer.node])
     await closer.store.set('key', 'value')
@@ -141,7 +141,7 @@ describe('ReplicatedStore.close', () => {
   })
 
   it('does not write to its storage while that flushes for the last time', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [peer] = (await startReplicas(net, 1)) as [Replica]
     await peer.store.set('theirs', 'value')
     const durable = new SlowStorage()
@@ -156,7 +156,7 @@ describe('ReplicatedStore.close', () => {
 
 describe('ReplicatedStore.ready', () => {
   /** Returns a source that froze during a newcomer's first sync, and the newcomer. */
-  async function interruptSync(net: VirtualNetwork): Promise<readonly [Replica, Replica]> {
+  async function interruptSync(net: DataNetwork): Promise<readonly [Replica, Replica]> {
     const [source] = (await startReplicas(net, 1)) as [Replica]
     for (let i = 0; i < 40; i++) await source.store.set(`k${i}`, new Uint8Array(100_000))
     const newcomer = await join(net, 'new', source)
@@ -166,7 +166,7 @@ describe('ReplicatedStore.ready', () => {
   }
 
   /** Like {@link interruptSync}, but an operator then declares the source gone. */
-  async function loseSource(net: VirtualNetwork): Promise<readonly [Replica, Replica]> {
+  async function loseSource(net: DataNetwork): Promise<readonly [Replica, Replica]> {
     const [source, newcomer] = await interruptSync(net)
     await net.until(() => newcomer.node.member(source.node.name)?.status === 'failed', 60_000, 100)
     await net.settle(newcomer.node.remove(source.node.name))
@@ -174,7 +174,7 @@ describe('ReplicatedStore.ready', () => {
   }
 
   it('waits for a source that was declared failed in the middle of the sync', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [source, { store }] = await interruptSync(net)
     const size = store.ready().then(() => store.size)
     await net.advance(20_000)
@@ -183,7 +183,7 @@ describe('ReplicatedStore.ready', () => {
   })
 
   it('resolves in every region if all replicas are incomplete', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [, first] = await loseSource(net)
     await expect(net.settle(first.store.ready())).rejects.toThrow('lacks records')
     const options = { join: first.node.address, region: 'us' }
@@ -193,7 +193,7 @@ describe('ReplicatedStore.ready', () => {
   })
 
   it('rejects once if that source is removed, and all its copies are reported until it returns', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [source, first] = await loseSource(net)
     await expect(net.settle(first.store.ready())).rejects.toMatchObject({ code: 'ERR_NOT_CAUGHT_UP' })
     await net.settle(first.store.ready())
@@ -208,7 +208,7 @@ describe('ReplicatedStore.ready', () => {
   })
 
   it('waits for the replica that has the data, however many newcomers answer first', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [old] = (await startReplicas(net, 1)) as [Replica]
     await old.store.set('key', 'value')
     net.addLatency(300, [old.node])

@@ -60,14 +60,13 @@ export interface StoreApi {
 }
 
 /**
- * Adds replicated key-value stores. It is a default plugin.
+ * Adds replicated key-value stores. Only the members that have this plugin hold or relay them.
  *
  * @example
  * import { store } from 'hearsay/plugins'
  *
- * function setup(context: PluginContext): void {
- *   context.hook('start', async () => void (await context.use(store()).store('config')))
- * }
+ * const node = await createNode({ plugins: [store()] })
+ * const config = await node.store('config')
  */
 export function store(...none: []): Plugin<StoreApi> {
   checkNoOptions('store', none, 'node.store(name, options)')

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { virtualNetwork } from '../../testing/index.ts'
+import { dataNetwork } from '../../../../../test/support/data-node.ts'
 
 it('treats only the key whose merge function throws as unreadable', async () => {
-  const net = virtualNetwork()
+  const net = dataNetwork()
   const node = await net.createNode()
   const warnings: string[] = []
   node.on('warning', ({ code }) => warnings.push(code))

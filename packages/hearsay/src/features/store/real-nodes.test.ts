@@ -4,14 +4,14 @@ import { join } from 'node:path'
 import type { NodeWarning } from 'hearsay-common'
 import { afterEach, describe, expect, it } from 'vitest'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
-import type { HearsayNode, NodeOptions } from '../../index.ts'
-import { createNode } from '../../platform/create-node.ts'
+import type { NodeOptions } from '../../index.ts'
+import { createDataNode, type DataNode } from '../../../../../test/support/data-node.ts'
 
-const open: HearsayNode[] = []
+const open: DataNode[] = []
 const [OLD_KEY, NEW_KEY] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64')) as [string, string]
 
-async function make(name: string, options: NodeOptions): Promise<HearsayNode> {
-  const node = await createNode({ name, bind: '127.0.0.1:0', ...options })
+async function make(name: string, options: NodeOptions): Promise<DataNode> {
+  const node = await createDataNode({ name, bind: '127.0.0.1:0', ...options })
   open.push(node)
   return node
 }

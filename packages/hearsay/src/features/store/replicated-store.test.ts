@@ -3,16 +3,16 @@ import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { SlowStorage } from '../../../../../test/support/slow-storage.ts'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
-import { GCounter, type HearsayNode } from '../../index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
+import { GCounter } from '../../index.ts'
 import { writeChecksum } from './protocol/replica/checksum.ts'
 import { MemoryStorage } from './protocol/replica/storage.ts'
 import type { ReplicatedStore } from './replicated-store.ts'
 import type { OpenStoreOptions, StoredChange, StoreInfo } from './store-api.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
-type Pair = [HearsayNode, HearsayNode]
+type Pair = [DataNode, DataNode]
 
-function openAll(nodes: readonly HearsayNode[], options?: OpenStoreOptions): Promise<ReplicatedStore[]> {
+function openAll(nodes: readonly DataNode[], options?: OpenStoreOptions): Promise<ReplicatedStore[]> {
   return Promise.all(nodes.map((node) => node.store('inventory', options)))
 }
 
@@ -22,7 +22,7 @@ function everywhere(stores: readonly ReplicatedStore[], key: string): (string | 
 
 describe('ReplicatedStore', () => {
   it('converges on all nodes and syncs to a late joiner', async () => {
-    const net = virtualNetwork({ seed: 3, loss: 0.05 })
+    const net = dataNetwork({ seed: 3, loss: 0.05 })
     const nodes = await createConnectedCluster(net, 5)
     const stores = await openAll(nodes)
     await Promise.all(stores.map((store, i) => store.set(`key-${i}`, `value ${i}`)))
@@ -37,9 +37,9 @@ describe('ReplicatedStore', () => {
   })
 
   it('replicates only to nodes that have the same store open', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await createConnectedCluster(net, 4)
-    const [a, b, c, d] = nodes as [HearsayNode, HearsayNode, HearsayNode, HearsayNode]
+    const [a, b, c, d] = nodes as [DataNode, DataNode, DataNode, DataNode]
     const [one, two, other] = await Promise.all([a.store('x'), b.store('x'), c.store('y')])
     await one.set('key', 'of x')
     await other.set('key', 'of y')
@@ -57,14 +57,14 @@ describe('ReplicatedStore', () => {
   })
 
   it('accepts a Uint8Array from another realm', async () => {
-    const node = await virtualNetwork().createNode()
+    const node = await dataNetwork().createNode()
     const store = await node.store('x')
     await store.set('key', runInNewContext('Uint8Array.of(1, 2)') as Uint8Array)
     expect(store.get('key')?.value).toEqual(Uint8Array.of(1, 2))
   })
 
   it('replicates values much larger than a packet, and large batches', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const one = await a.store('x')
     const large = new Uint8Array(1_000_000).fill(7)
@@ -78,7 +78,7 @@ describe('ReplicatedStore', () => {
   })
 
   it('syncs a large backlog over a slow link with little overhead', { timeout: 60_000 }, async () => {
-    const net = virtualNetwork({ latency: { kind: 'uniform', minMs: 200, maxMs: 210 } })
+    const net = dataNetwork({ latency: { kind: 'uniform', minMs: 200, maxMs: 210 } })
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const one = await a.store('x')
     await one.batch(Array.from({ length: 8000 }, (_, i) => ({ key: `key-${i}`, value: `${i}`.padEnd(200) })))
@@ -91,7 +91,7 @@ describe('ReplicatedStore', () => {
   })
 
   it('reports changes from now or from a version, coalesced per key', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [one, two] = (await openAll(await createConnectedCluster(net, 2))) as [ReplicatedStore, ReplicatedStore]
     await one.set('a/1', 'old')
     const watch = one.watch('a/')
@@ -116,7 +116,7 @@ describe('ReplicatedStore', () => {
   })
 
   it('waits until the write is durable on the requested number of replicas', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const disk = new SlowStorage()
     const [one] = [await a.store('x'), await b.store('x', { durable: disk })]
@@ -142,7 +142,7 @@ describe('ReplicatedStore', () => {
   })
 
   it('acknowledges and replicates a write only after it is durable', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const disk = new SlowStorage()
     const [one, two] = [await a.store('x', { durable: disk }), await b.store('x')]
@@ -169,7 +169,7 @@ describe('ReplicatedStore', () => {
   })
 
   it('rejects pending and new writes after a storage failure', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode()
     const store = await node.store('x', { durable: '/x' })
     net.disk(node).fill()
@@ -178,9 +178,9 @@ describe('ReplicatedStore', () => {
   })
 
   it('does not hold up its peers after a storage failure, and still receives their writes', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = await net.createCluster(3, { partition: { expected: 3 } })
-    const [a, b, c] = nodes as [HearsayNode, HearsayNode, HearsayNode]
+    const [a, b, c] = nodes as [DataNode, DataNode, DataNode]
     await net.until(() => nodes.every(({ partition }) => partition?.view.quorumStatus === 'majority'))
     const failed = await a.store('x', { durable: '/x' })
     await net.settle(failed.ready())
@@ -199,7 +199,7 @@ describe('ReplicatedStore', () => {
   })
 
   it('keeps concurrent values under the policy "all" until a write replaces them', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = (await createConnectedCluster(net, 2)) as Pair
     const [one, two] = (await openAll(nodes, { conflicts: { 'carts/': 'all' } })) as [ReplicatedStore, ReplicatedStore]
     const heal = net.partition([nodes[0]], [nodes[1]])
@@ -216,7 +216,7 @@ describe('ReplicatedStore', () => {
 })
 
 /** Returns two replicas that sync only on an explicit `compare`. */
-async function quietPair(net: VirtualNetwork): Promise<readonly [Pair, ReplicatedStore, ReplicatedStore]> {
+async function quietPair(net: DataNetwork): Promise<readonly [Pair, ReplicatedStore, ReplicatedStore]> {
   const nodes = (await createConnectedCluster(net, 2)) as Pair
   const [one, two] = (await openAll(nodes, { periodMs: 86_400_000, fanout: 0 })) as [ReplicatedStore, ReplicatedStore]
   await net.settle(Promise.all([one.ready(), two.ready()]))
@@ -226,7 +226,7 @@ async function quietPair(net: VirtualNetwork): Promise<readonly [Pair, Replicate
 
 describe('ReplicatedStore.compare', () => {
   it('lists the keys that differed and fetches the missing records', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [[a], one, two] = await quietPair(net)
     for (const key of ['both', 'here']) await one.set(key, '1')
     await net.advance(10)
@@ -252,7 +252,7 @@ describe('ReplicatedStore.compare', () => {
   })
 
   it('rejects if the member is unknown or does not respond', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const store = await a.store('x')
     for (const member of ['unknown', 'n0'])
@@ -267,7 +267,7 @@ describe('ReplicatedStore.compare', () => {
 
 describe('StoreSession', () => {
   it('resumes on another node once that node has caught up', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [, one, two] = await quietPair(net)
     const session = one.session()
     await session.set('question', 'why?')
@@ -288,7 +288,7 @@ describe('StoreSession', () => {
   })
 
   it('rejects an invalid token and closes with its store', async () => {
-    const store = await virtualNetwork()
+    const store = await dataNetwork()
       .createNode()
       .then((node) => node.store('x'))
     const session = store.session()
@@ -302,8 +302,8 @@ describe('StoreSession', () => {
 
 describe('the read-only-minority policy', () => {
   it('accepts writes only on the majority side', async () => {
-    const net = virtualNetwork()
-    const nodes: HearsayNode[] = []
+    const net = dataNetwork()
+    const nodes: DataNode[] = []
     for (const name of ['a', 'b', 'c']) {
       nodes.push(await net.createNode({ name, join: name === 'a' ? [] : 'a', partition: { expected: 3 } }))
     }
@@ -327,14 +327,14 @@ describe('the read-only-minority policy', () => {
   })
 
   it('requires partition detection', async () => {
-    const node = await virtualNetwork().createNode()
+    const node = await dataNetwork().createNode()
     await expect(node.store('x', { policy: 'read-only-minority' })).rejects.toThrow('set the node option "partition"')
   })
 })
 
 describe('store errors', () => {
   it('rejects invalid writes and options with a code, and writes nothing', async () => {
-    const node = await virtualNetwork().createNode()
+    const node = await dataNetwork().createNode()
     const store = await node.store('x', { maxValueBytes: 3, maxKeys: 1 })
     const invalid: readonly (readonly [Promise<void>, string])[] = [
       [store.set('', 'v'), 'ERR_BAD_KEY'],
@@ -359,7 +359,7 @@ describe('store errors', () => {
   })
 
   it('rejects operations after the signal aborts or the node leaves', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [node] = (await createConnectedCluster(net, 2)) as Pair
     const abort = new AbortController()
     const [one, two] = [await node.store('x', { signal: abort.signal }), await node.store('y')]
@@ -373,7 +373,7 @@ describe('store errors', () => {
   })
 
   it('emits a warning with the store, key and peer of a rejected record', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const warnings: NodeWarning[] = []
     b.on('warning', (warning) => warning.code === 'ERR_STORE_REJECTED' && warnings.push(warning))
@@ -386,7 +386,7 @@ describe('store errors', () => {
 
   // regression: different conflicts settings never converged and gave no warning
   it('converges despite different settings, and reports them until they are equal', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const warnings: NodeWarning[] = []
     a.on('warning', (warning) => warnings.push(warning))
@@ -404,7 +404,7 @@ describe('store errors', () => {
 
   // regression: a data folder opened under the name of another store
   it('refuses a folder that holds something else, and leaves it as it is', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode()
     const orders = await node.store('orders', { durable: '/orders' })
     await orders.set('key', 'value')
@@ -426,17 +426,17 @@ describe('store errors', () => {
     header[0] = 2 + damage
     const durable = new MemoryStorage()
     durable.write([['\0store', header]], () => {})
-    await expect((await virtualNetwork().createNode()).store('x', { durable })).rejects.toMatchObject({ code })
+    await expect((await dataNetwork().createNode()).store('x', { durable })).rejects.toMatchObject({ code })
     expect([...durable.entries('')]).toHaveLength(1)
   })
 })
 
 describe('a store with a codec', () => {
   it('reads, watches and merges typed values', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const union = (carts: readonly string[][]): string[] => carts.flat().sort()
-    const open = (node: HearsayNode) => node.store<string[]>('carts', { codec: 'json', conflicts: { '': union } })
+    const open = (node: DataNode) => node.store<string[]>('carts', { codec: 'json', conflicts: { '': union } })
     const [one, two] = [await open(a), await open(b)]
     const changes = two.watch()
     await one.batch([
@@ -454,7 +454,7 @@ describe('a store with a codec', () => {
   })
 
   it('reports a value that it cannot decode, and keeps the others readable', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const codes: string[] = []
     b.on('warning', ({ code }) => codes.push(code))
@@ -467,7 +467,7 @@ describe('a store with a codec', () => {
   })
 
   it('skips a key of which a merge function would get a value that it cannot decode', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const text = await a.store('x', { codec: 'text', conflicts: { '': 'all' } })
     const json = await b.store<number>('x', { codec: 'json', conflicts: { '': (values) => Math.max(...values) } })
@@ -478,7 +478,7 @@ describe('a store with a codec', () => {
   })
 
   it('returns a copy of the stored bytes', async () => {
-    const store = await (await virtualNetwork().createNode()).store('x')
+    const store = await (await dataNetwork().createNode()).store('x')
     await store.set('key', Uint8Array.of(1))
     store.get('key')?.value.fill(9)
     expect(store.get('key')?.value).toEqual(Uint8Array.of(1))

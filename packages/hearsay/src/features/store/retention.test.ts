@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode, OpenStoreOptions, ReplicatedStore } from '../../index.ts'
-import { type MemoryDisk, virtualNetwork } from '../../testing/index.ts'
+import type { OpenStoreOptions, ReplicatedStore } from '../../index.ts'
+import type { MemoryDisk } from '../../testing/index.ts'
+import { dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 
 interface Replica {
-  readonly node: HearsayNode
+  readonly node: DataNode
   readonly store: ReplicatedStore
   readonly disk: MemoryDisk
   readonly warnings: string[]
@@ -14,7 +15,7 @@ interface Replica {
 
 /** Durable replicas of one store, in virtual time. */
 class Cluster {
-  readonly net = virtualNetwork()
+  readonly net = dataNetwork()
   readonly #options: OpenStoreOptions
   #count = 0
 

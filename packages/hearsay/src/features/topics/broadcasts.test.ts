@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { GCounter } from '../../index.ts'
-import type { HearsayNode } from '../../index.ts'
 import { MAX_PAYLOAD_BYTES } from './protocol/messages.ts'
-import { virtualNetwork } from '../../testing/index.ts'
 import type { TopicGap, TopicMessage } from './topic-api.ts'
+import { dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 function text(message: TopicMessage): string {
   return message.text
@@ -12,7 +11,7 @@ function text(message: TopicMessage): string {
 
 describe('node.broadcast', () => {
   it('reaches every node once, including the publisher', async () => {
-    const net = virtualNetwork({ seed: 2, loss: 0.1 })
+    const net = dataNetwork({ seed: 2, loss: 0.1 })
     const nodes = await createConnectedCluster(net, 12)
     const received: string[] = []
     for (const node of nodes)
@@ -24,8 +23,8 @@ describe('node.broadcast', () => {
   })
 
   it('rejects a payload that is neither text nor bytes, like every other way to send, and keeps working', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as [DataNode, DataNode]
     const invalid = { id: 1 } as unknown as string
     const error = { code: 'ERR_BAD_OPTION', message: expect.stringContaining('JSON.stringify') as string }
     await expect(a.broadcast(invalid)).rejects.toMatchObject(error)
@@ -39,8 +38,8 @@ describe('node.broadcast', () => {
   })
 
   it('appears in the event stream with its id', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as [DataNode, DataNode]
     const events = b.events({ types: ['broadcast'] })
     const { id } = await net.settle(a.broadcast(Uint8Array.of(1, 2)))
     const { value } = await net.settle(events.next())
@@ -51,7 +50,7 @@ describe('node.broadcast', () => {
   })
 
   it('rejects an oversized payload, a node without broadcasts and a closed node', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode({ name: 'x' })
     await expect(node.broadcast(new Uint8Array(MAX_PAYLOAD_BYTES + 1))).rejects.toMatchObject({ code: 'ERR_TOO_LARGE' })
     await expect(node.broadcast(new Uint8Array(MAX_PAYLOAD_BYTES))).resolves.toMatchObject({ sentTo: 0 })
@@ -65,7 +64,7 @@ describe('node.broadcast', () => {
   })
 
   it('works in the memberlist dialect', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const a = await net.createNode({ name: 'a', dialect: 'memberlist', broadcasts: true })
     const b = await net.createNode({ name: 'b', dialect: 'memberlist', broadcasts: true, join: 'a' })
     const received: string[] = []
@@ -77,7 +76,7 @@ describe('node.broadcast', () => {
   })
 
   it('skips members that have broadcasts disabled', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const nodes = [await net.createNode({ name: 'n0' })]
     for (let i = 1; i < 6; i++) nodes.push(await net.createNode({ name: `n${i}`, join: 'n0', broadcasts: i % 2 === 0 }))
     const received: string[] = []
@@ -92,7 +91,7 @@ describe('node.broadcast', () => {
 
 describe('Topic', () => {
   it('delivers in per-publisher order despite packet loss and a partition', async () => {
-    const net = virtualNetwork({ seed: 4, loss: 0.2 })
+    const net = dataNetwork({ seed: 4, loss: 0.2 })
     const nodes = await createConnectedCluster(net, 8)
     const received = nodes.map((node) => {
       const texts: string[] = []
@@ -118,8 +117,8 @@ describe('Topic', () => {
   })
 
   it('ends its iterators when the topic closes, the signal aborts or the node closes', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as [DataNode, DataNode]
     const texts: string[] = []
     const topic = b.topic('t')
     const reading = (async () => {
@@ -148,7 +147,7 @@ describe('Topic', () => {
   })
 
   it('delivers a message that was published before the subscriber joined', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const a = await net.createNode({ name: 'n0' })
     const b = await net.createNode({ name: 'n1' })
     const received: string[] = []
@@ -162,7 +161,7 @@ describe('Topic', () => {
   })
 
   it('rejects a publish after it is closed, without affecting other handles', async () => {
-    const node = await virtualNetwork().createNode()
+    const node = await dataNetwork().createNode()
     const [closed, open] = [node.topic('t'), node.topic('t')]
     closed.close()
     await expect(closed.publish('x')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
@@ -170,15 +169,15 @@ describe('Topic', () => {
   })
 
   it('assigns message ids that are unique across topics', async () => {
-    const net = virtualNetwork()
+    const net = dataNetwork()
     const node = await net.createNode({ name: 'x' })
     const ids = [await node.topic('a').publish('1'), await node.topic('b').publish('1'), await node.broadcast('1')]
     expect(new Set(ids.map(({ id }) => id)).size).toBe(3)
   })
 
   it('does not retain, recover or wait for best-effort messages', async () => {
-    const net = virtualNetwork()
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b, c] = (await createConnectedCluster(net, 3)) as [DataNode, DataNode, DataNode]
     const received = [a, b, c].map((node) => {
       const lines: string[] = []
       const topic = node.topic('prices', { order: 'causal' })
@@ -209,8 +208,8 @@ describe('Topic', () => {
   })
 
   it('reports gaps to a slow subscriber and omits own messages with includeOwn: false', async () => {
-    const net = virtualNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as [DataNode, DataNode]
     const gaps: TopicGap[] = []
     const slow = b.topic('t', { limit: 2, includeOwn: false })
     slow.on('gap', (gap) => gaps.push(gap))
@@ -224,8 +223,8 @@ describe('Topic', () => {
   })
 
   it('does not give up on a cause because the subscriber was paused while it waited', async () => {
-    const net = virtualNetwork()
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const net = dataNetwork()
+    const [a, b, c] = (await createConnectedCluster(net, 3)) as [DataNode, DataNode, DataNode]
     const [questions, answers, reader] = [a, b, c].map((node) => node.topic('chat', { order: 'causal' }))
     const seen: string[] = []
     answers?.on('message', (message) => text(message) === 'question' && void answers.publish('answer'))
@@ -244,7 +243,7 @@ describe('Topic', () => {
   })
 
   it('delivers a reply after its cause on every node in causal order', async () => {
-    const net = virtualNetwork({ seed: 9, latency: { kind: 'uniform', minMs: 1, maxMs: 200 } })
+    const net = dataNetwork({ seed: 9, latency: { kind: 'uniform', minMs: 1, maxMs: 200 } })
     const nodes = await createConnectedCluster(net, 6)
     const received = nodes.map((node) => {
       const texts: string[] = []

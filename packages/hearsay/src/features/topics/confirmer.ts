@@ -14,7 +14,7 @@ export interface Confirmer {
   close(): void
 }
 
-/** Connects pubsub to the optional cross-validation plugin, which sets `open`. */
+/** Connects topics to the optional cross-validation plugin, which sets `open`. */
 export const confirmers: Plugin<{ open?: (topic: string, options: ConfirmOptions | undefined) => Confirmer }> = {
   name: 'confirmers',
   isInternal: true,

@@ -24,8 +24,8 @@ export type { MessageTrace, TraceOptions } from './tracing.ts'
 export { confirmers, MAX_VALIDATION_MS } from './confirmer.ts'
 export type { RetentionOptions } from './protocol/options.ts'
 
-/** The methods that {@link pubsub} adds to a node. */
-export interface PubSubApi {
+/** The methods that {@link topics} adds to a node. */
+export interface TopicsApi {
   /**
    * Returns a handle for publishing and subscribing to a pub/sub topic. It subscribes when you add a listener or start
    * iterating. From then on, it gets every message that any member publishes, or a `gap` event.
@@ -103,13 +103,13 @@ export interface PubSubApi {
   sendTestMessage(): Promise<PublishResult>
 }
 
-/** The events that {@link pubsub} adds to a node: a broadcast from any member arrived, or some were missed. */
-export type PubSubEvent =
+/** The events that {@link topics} adds to a node: a broadcast from any member arrived, or some were missed. */
+export type TopicsPluginEvent =
   | { readonly type: 'broadcast'; readonly message: TopicMessage }
   | { readonly type: 'broadcast-gap'; readonly gap: TopicGap }
 
-/** The fields that {@link pubsub} adds to `node.stats()`. */
-export interface PubSubStats {
+/** The fields that {@link topics} adds to `node.stats()`. */
+export interface TopicsStats {
   /** Undefined if broadcasts are disabled. */
   readonly broadcasts?: BroadcastStats
   /** Undefined if broadcasts are disabled. */
@@ -124,42 +124,42 @@ export interface PubSubStats {
  * @throws {OptionError} If a setting is invalid.
  * @example
  * function setup(context: PluginContext): void {
- *   context.use(pubsub()).topic('orders').on('message', console.log)
+ *   context.use(topics()).topic('orders').on('message', console.log)
  * }
  */
-export function pubsub(
+export function topics(
   options: boolean | Overrides<RetentionOptions> = true,
-): Plugin<PubSubApi, PubSubEvent, PubSubStats> {
-  if (options === false) return { name: 'pubsub', setup: () => DISABLED }
+): Plugin<TopicsApi, TopicsPluginEvent, TopicsStats> {
+  if (options === false) return { name: 'topics', setup: () => DISABLED }
   const retention = retentionOptions(options === true ? {} : options)
   return {
-    name: 'pubsub',
+    name: 'topics',
     setup(context) {
-      const topics = new TopicRegistry(context, retention)
-      const broadcasts = topics.open<Uint8Array>(BROADCAST_TOPIC, {})
+      const registry = new TopicRegistry(context, retention)
+      const broadcasts = registry.open<Uint8Array>(BROADCAST_TOPIC, {})
       broadcasts.on('message', (message) => context.emit({ type: 'broadcast', message }))
       broadcasts.on('gap', (gap) => context.emit({ type: 'broadcast-gap', gap }))
-      context.stats(() => ({ broadcasts: topics.stats(), validation: { ...topics.validationStats } }))
+      context.stats(() => ({ broadcasts: registry.stats(), validation: { ...registry.validationStats } }))
       // Using the plugin during setup would install it earlier, and so change the order of the `leave` hooks.
       context.hook('start', () => {
-        context.use(rpc()).handle(TOPICS_METHOD, (name) => JSON.stringify(topics.report(decodeUtf8(name))))
+        context.use(rpc()).handle(TOPICS_METHOD, (name) => JSON.stringify(registry.report(decodeUtf8(name))))
       })
       const topic = (name: string, topicOptions: TopicOptions<unknown> = {}): Topic<unknown> => {
         context.assertOpen()
         checkTopic(name, topicOptions)
-        return topics.open(name, topicOptions)
+        return registry.open(name, topicOptions)
       }
       return {
-        topic: topic as PubSubApi['topic'],
+        topic: topic as TopicsApi['topic'],
         broadcast: (payload, publishOptions) => broadcasts.publish(payload, publishOptions),
-        trace: (id, traceOptions = {}) => topics.tracing.trace(id, traceOptions),
-        sendTestMessage: () => topics.sendTestMessage(),
+        trace: (id, traceOptions = {}) => registry.tracing.trace(id, traceOptions),
+        sendTestMessage: () => registry.sendTestMessage(),
       }
     },
   }
 }
 
-const DISABLED: PubSubApi = {
+const DISABLED: TopicsApi = {
   topic: unsupported,
   broadcast: async () => unsupported(),
   trace: async () => unsupported(),

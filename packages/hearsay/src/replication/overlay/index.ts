@@ -1,6 +1,9 @@
+import type { Env, PeerId } from '../../core/env.ts'
+import type { LayerEvent } from '../../core/event.ts'
 import type { NeighborEvent } from '../../core/ports.ts'
-import type { MountedProtocol, Plugin } from '../../node/plugin.ts'
+import type { MountedProtocol, Plugin, ProtocolPeers } from '../../node/plugin.ts'
 import { HyParView } from './protocol/hyparview/hyparview.ts'
+import type { HyParViewMessage } from './protocol/hyparview/messages.ts'
 import type { HyParViewOptions } from './protocol/hyparview/options.ts'
 import { HYPARVIEW_PROTOCOL } from './protocol/hyparview/protocol.ts'
 
@@ -17,7 +20,7 @@ const OPTIONS: Partial<HyParViewOptions> = {
 }
 
 /** The node's overlay. `layer.neighbors` lists the current neighbors, and `neighbor` events report changes. */
-export type Overlay = MountedProtocol<HyParView, NeighborEvent>
+export type Overlay = MountedProtocol<OnDemandOverlay, NeighborEvent>
 
 /**
  * Maintains the HyParView overlay (Leitão, Pereira, Rodrigues, DSN 2007) that carries CRDT updates: a connected graph
@@ -28,9 +31,40 @@ export function overlay(): Plugin<Overlay> {
     name: 'overlay',
     isInternal: true,
     setup(context) {
-      const mounted = context.mount(HYPARVIEW_PROTOCOL, (env, peers) => new HyParView(env, OPTIONS, peers))
-      context.hook('leave', () => context.run(() => mounted.layer.leave()))
+      const mounted = context.mount(HYPARVIEW_PROTOCOL, (env, peers) => new OnDemandOverlay(env, peers))
+      // after the `leave` hooks, whose last writes still travel over the overlay
+      context.hook('drain', () => context.run(() => mounted.layer.leave()))
       return mounted
     },
+  }
+}
+
+/** Sends nothing until this node needs the overlay, or a member that needs it makes contact. */
+export class OnDemandOverlay extends HyParView {
+  readonly #peers: ProtocolPeers
+  #isActive = false
+
+  constructor(env: Env<HyParViewMessage>, peers: ProtocolPeers) {
+    super(env, OPTIONS, peers)
+    this.#peers = peers
+  }
+
+  /** Joins the overlay. The members that this node adopts as neighbors do the same, until all have joined. */
+  activate(): void {
+    if (this.#isActive) return
+    this.#isActive = true
+    super.start()
+    for (const peer of this.#peers.neighbors) this.onMember(peer)
+  }
+
+  override start(): void {}
+
+  override onMessage(from: PeerId, message: HyParViewMessage): void {
+    this.activate()
+    super.onMessage(from, message)
+  }
+
+  override onEvent(event: LayerEvent): void {
+    if (this.#isActive) super.onEvent(event)
   }
 }

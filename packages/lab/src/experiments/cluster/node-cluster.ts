@@ -1,5 +1,5 @@
 import { HearsayError, type HearsayNode } from 'hearsay'
-import type { BaseNode, Plugin } from 'hearsay/plugins'
+import { type BaseNode, type Plugin, store } from 'hearsay/plugins'
 import {
   type VirtualNetwork,
   virtualNetwork,
@@ -8,6 +8,9 @@ import {
 } from 'hearsay/testing'
 import type { SerfEvent, Simulation } from 'hearsay/unstable'
 import { type MembershipLayers, nodeName } from '../../layers/membership.ts'
+
+/** A node of a {@link NodeCluster}. */
+export type ClusterNode = HearsayNode<[ReturnType<typeof store>]>
 
 /** The options that all nodes of a cluster share. */
 export type SharedNodeOptions = Omit<VirtualNodeOptions, 'name' | 'join' | 'plugins'>
@@ -20,7 +23,7 @@ const SERF_EVENTS = ['join', 'fail', 'user-event'] as const
 
 /** Default nodes named `n0`, `n1` and so on in the virtual cluster, with read access to their membership layers. */
 export class NodeCluster {
-  readonly net: VirtualNetwork
+  readonly net: VirtualNetwork<ClusterNode>
   readonly sim: Simulation
   /** The layers of the latest process on each machine. */
   readonly layers: MembershipLayers[] = []
@@ -30,7 +33,7 @@ export class NodeCluster {
   readonly #nodes: BaseNode[] = []
 
   constructor(network: VirtualNetworkOptions, options: SharedNodeOptions = {}, onSerfEvent?: SerfListener) {
-    this.net = virtualNetwork(network)
+    this.net = virtualNetwork({ ...network, plugins: [store()] })
     this.sim = this.net.simulation
     this.#options = options
     this.#onSerfEvent = onSerfEvent
@@ -48,7 +51,7 @@ export class NodeCluster {
   }
 
   /** Starts a node on a new machine. */
-  add(join: readonly string[]): Promise<HearsayNode> {
+  add(join: readonly string[]): Promise<ClusterNode> {
     return this.net.createNode({ ...this.#optionsAt(this.sim.nodes.length), join })
   }
 

@@ -1,7 +1,7 @@
-import { type HearsayNode, HearsayError, type ReplicatedStore, type Topic } from 'hearsay'
+import { HearsayError, type ReplicatedStore, type Topic } from 'hearsay'
 import type { Simulation } from 'hearsay/unstable'
 import { nodeName } from '../../layers/membership.ts'
-import type { NodeCluster } from '../cluster/node-cluster.ts'
+import { type ClusterNode, type NodeCluster } from '../cluster/node-cluster.ts'
 import { ID_BYTES, type ScenarioAction } from './action.ts'
 import { type Delays, DelayTracker, runningExcept } from './delay-tracker.ts'
 import type { Scenario } from './scenario.ts'
@@ -81,7 +81,7 @@ export class Workload {
     ]
   }
 
-  #attach(node: HearsayNode, index: number): void {
+  #attach(node: ClusterNode, index: number): void {
     node.on('event', ({ name }) => {
       const spread = this.events[Number(name.slice('event-'.length))]
       if (spread === undefined) return
@@ -165,7 +165,7 @@ export class Workload {
   }
 
   /** Returns a machine's node if it can run the application's code. */
-  #running(index: number): HearsayNode | undefined {
+  #running(index: number): ClusterNode | undefined {
     return this.#sim.nodes[index]?.state === 'up' ? this.#cluster.net.nodeAt(index) : undefined
   }
 }

@@ -1,9 +1,10 @@
 import { EventEmitter } from 'node:events'
 import { CassandraPhiAccrual, type HearsayNode, type ReplicatedStore } from 'hearsay'
 import type { EndpointChange, endpointState } from 'hearsay-extras'
+import type { store } from 'hearsay/plugins'
 
-/** A node with a `region` and the `endpointState()` plugin. */
-export type GossipNode = HearsayNode<[ReturnType<typeof endpointState>]>
+/** A node with a `region` and the `store()` and `endpointState()` plugins. */
+export type GossipNode = HearsayNode<[ReturnType<typeof store>, ReturnType<typeof endpointState>]>
 
 /** A monotonic clock in milliseconds. `setInterval` returns a function that cancels the timer. */
 export interface Clock {

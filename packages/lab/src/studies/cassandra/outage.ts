@@ -1,5 +1,6 @@
 import { HearsayError } from 'hearsay'
 import { endpointState } from 'hearsay-extras'
+import { store } from 'hearsay/plugins'
 import type { StudyContext, StudyNetwork } from '../study.ts'
 import { type Clock, Database, type GossipNode, type Level, LEVELS, UnavailableError } from './app.ts'
 
@@ -45,7 +46,7 @@ export async function runOutage(
   const { nodes: size, phi, gossipMs, isolatedRounds, outageHours, backlog } = parameters
   const nodes = await net.createCluster(size, (i) => ({
     region: regions[regionOf(i, size)],
-    plugins: [endpointState({ periodMs: gossipMs })] as [ReturnType<typeof endpointState>],
+    plugins: [store(), endpointState({ periodMs: gossipMs })] as [ReturnType<typeof store>, ReturnType<typeof endpointState>],
     broadcasts: false,
     swim: isReal ? { probeIntervalMs: 2 * gossipMs, probeTimeoutMs: gossipMs } : {},
   }))

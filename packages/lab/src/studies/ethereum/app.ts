@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { type Gossipsub, gossipsub } from 'hearsay-extras'
-import { blobs, type Plugin, type PluginContext, rpc, type Signatures } from 'hearsay/plugins'
+import { payloads, type PayloadsApi, type Plugin, type PluginContext, rpc, type Signatures } from 'hearsay/plugins'
 import { type Duties, hash, pack, sign, unpack, verifyHeader, verifyProof, verifyVote, type Vote } from './messages.ts'
 
 /** Options for {@link beacon}. */
@@ -39,6 +39,7 @@ export class Beacon extends EventEmitter<{ block: [Block]; vote: [Vote]; slashed
   readonly proofs: Map<number, Uint8Array> = new Map()
   readonly gossip: Gossipsub
   readonly #context: PluginContext
+  readonly #payloads: PayloadsApi
   readonly #options: BeaconOptions
   readonly #trust: Signatures
   readonly #blocks = new Map<string, Block>()
@@ -57,6 +58,7 @@ export class Beacon extends EventEmitter<{ block: [Block]; vote: [Vote]; slashed
     const memberScore = ({ name }: { name: string }): number =>
       (this.#penalizedUntil.get(name) ?? -Infinity) > context.host.now() ? -10 : 0
     this.gossip = context.use(gossipsub({ ...MESH, memberScore, validationTimeoutMs: 60_000 })).gossipsub
+    this.#payloads = context.use(payloads())
     const calls = context.use(rpc())
     calls.handle('block', (id) => {
       const block = this.#blocks.get(Buffer.from(id).toString())
@@ -95,12 +97,12 @@ export class Beacon extends EventEmitter<{ block: [Block]; vote: [Vote]; slashed
 
   /** Shares the head's header and state, and returns the id for {@link restore}. */
   async shareSnapshot(): Promise<string> {
-    return (await this.#context.use(blobs()).share(pack([this.head.header, this.head.state]))).id
+    return (await this.#payloads.share(pack([this.head.header, this.head.state]))).id
   }
 
   /** Continues from a snapshot instead of the first block. Get its id from a source that you trust. */
   async restore(snapshot: string, path: string): Promise<void> {
-    await this.#context.use(blobs()).fetch(snapshot, path)
+    await this.#payloads.fetch(snapshot, path)
     const [header = EMPTY, state = EMPTY] = unpack(this.#context.host.files.readFileSync(path))
     const verified = verifyHeader(this.#trust, this.#options, header)
     if (verified?.state !== hash(state)) throw new Error(`snapshot ${snapshot} does not match a signed header`)

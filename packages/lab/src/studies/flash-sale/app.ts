@@ -1,8 +1,9 @@
 import { HearsayError, type HearsayNode, LwwMap, type ReplicatedValue, Stock } from 'hearsay'
 import type { clock } from 'hearsay-extras'
+import type { crdt } from 'hearsay/plugins'
 
-/** A node that was created with `plugins: [clock({ minMembers })]`. */
-export type ShopNode = HearsayNode<readonly [ReturnType<typeof clock>]>
+/** A node that was created with `plugins: [crdt(), clock({ minMembers })]`. */
+export type ShopNode = HearsayNode<readonly [ReturnType<typeof crdt>, ReturnType<typeof clock>]>
 
 /** The response to a customer. After `busy` or `not-open`, the customer may try again. */
 export type Purchase = 'sold' | 'not-open' | 'sold-out' | 'stranded' | 'busy'

@@ -1,4 +1,5 @@
 import { clock } from 'hearsay-extras'
+import { crdt } from 'hearsay/plugins'
 import type { StudyContext, StudyNetwork } from '../study.ts'
 import { type Purchase, Shop } from './app.ts'
 import { allocateBySketch, followCountdown } from './sketch.ts'
@@ -142,7 +143,7 @@ export function runSale(context: Context, workload: Workload): Promise<Sale> {
 
 async function setUp(context: Context, net: StudyNetwork, { ratios, skewsMs }: Workload): Promise<Shop[]> {
   const { nodes: size, units } = context.parameters
-  const plugins = [clock({ minMembers: Math.floor(size / 2) + 1 })] as const
+  const plugins = [crdt(), clock({ minMembers: Math.floor(size / 2) + 1 })] as const
   const nodes = await net.createCluster(size, (i) => ({ plugins, clockOffsetMs: EPOCH_MS + (skewsMs[i] as number) }))
   for (const node of nodes) node.on('warning', () => {}) // wrong clocks and stranded units are intended
   const shops = nodes.map((node) => new Shop(node, 'phone'))

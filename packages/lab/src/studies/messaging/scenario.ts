@@ -1,4 +1,5 @@
 import { endpointState, mailbox } from 'hearsay-extras'
+import { store } from 'hearsay/plugins'
 import type { StudyContext, StudyNetwork } from '../study.ts'
 import { type Chat, type EdgeNode, EdgeServer, Phone, type Routing, type Uplink } from './app.ts'
 import type { Fate, Parameter, User, Workload } from './workload.ts'
@@ -42,7 +43,7 @@ export async function runScenario(
     return { node, server, connections: new Set() }
   }
   const cluster = await net.createCluster(nodes, () => ({
-    plugins: [mailbox(), endpointState()] as const,
+    plugins: [store(), mailbox(), endpointState()] as const,
     broadcasts: false,
   }))
   /** A server that is down is `undefined`. */

@@ -1,5 +1,5 @@
 import type { HearsayNode } from 'hearsay'
-import { cache } from 'hearsay/plugins'
+import { cache, store } from 'hearsay/plugins'
 import type { Regions } from '../regions.ts'
 import type { StudyContext, StudyNetwork } from '../study.ts'
 import { cachedProducts, type Database, type ProductOptions, type Products, replicatedProducts } from './app.ts'
@@ -174,8 +174,9 @@ async function startServers(
     const nodes = await net.createCluster(count, (i) => ({ ...base(i), plugins: [sketch(random)] }))
     return open(nodes, (node, options) => naiveProducts(node.sketch, options))
   }
-  const nodes = await net.createCluster(count, base)
-  return open(nodes, variant === 'store' ? replicatedProducts : (node, all) => naiveProducts(topicChannel(node), all))
+  if (variant === 'store')
+    return open(await net.createCluster(count, (i) => ({ ...base(i), plugins: [store()] })), replicatedProducts)
+  return open(await net.createCluster(count, base), (node, all) => naiveProducts(topicChannel(node), all))
 }
 
 /** Each request enters a random region, which routes it by key. Popular keys are more likely to be written, once each. */

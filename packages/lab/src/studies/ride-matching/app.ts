@@ -1,5 +1,5 @@
 import type { HearsayNode } from 'hearsay'
-import type { ring } from 'hearsay/plugins'
+import { type ring, type store } from 'hearsay/plugins'
 import { GeoIndex, type GeoIndexOptions, type Place, type Point } from './geo-index.ts'
 
 /** One server of the matching service. Any server accepts any request. */
@@ -22,7 +22,7 @@ const MAX_SEARCHES = 4
 
 /** Starts a server on a node. The index only suggests drivers: the owner of a driver's id decides each assignment. */
 export async function openDispatcher(
-  node: HearsayNode<[ReturnType<typeof ring>]>,
+  node: HearsayNode<[ReturnType<typeof store>, ReturnType<typeof ring>]>,
   options: GeoIndexOptions,
 ): Promise<Dispatcher> {
   const drivers = new GeoIndex(node, 'drivers', await node.store('driver-splits'), options)

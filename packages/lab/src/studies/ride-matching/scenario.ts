@@ -1,4 +1,4 @@
-import { ring } from 'hearsay/plugins'
+import { ring, store } from 'hearsay/plugins'
 import type { StudyContext, StudyNetwork } from '../study.ts'
 import { CANDIDATES, type Dispatcher, openDispatcher } from './app.ts'
 import { cellOf, distanceKm, type Place, type Point, RADIUS_KM } from './geo-index.ts'
@@ -46,7 +46,7 @@ export async function simulate(
   const counts = { 'split-cells': 0, 'moved-cells': 0, 'keys-handed-over': 0, 'failed-splits': 0 }
   const splitLoad = design === 'adaptive' ? parameters.splitLoad : undefined
   const options = {
-    plugins: [ring()] as [ReturnType<typeof ring>],
+    plugins: [store(), ring()] as [ReturnType<typeof store>, ReturnType<typeof ring>],
     swim: { probeIntervalMs: 500, probeTimeoutMs: 250 },
   }
   const open = async (node: (typeof nodes)[number]): Promise<Dispatcher & { node: typeof node }> => {

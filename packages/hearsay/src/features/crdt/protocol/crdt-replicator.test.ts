@@ -18,8 +18,8 @@ import { LwwRegister } from './types/lww-register.ts'
 import { OrSet } from './types/or-set.ts'
 import { CrdtReplicator } from './crdt-replicator.ts'
 import type { CrdtReplicatorEvent } from './events.ts'
-import { VALUES_TAGS } from './messages.ts'
-import { VALUES_PROTOCOL } from './protocol.ts'
+import { CRDT_TAGS } from './messages.ts'
+import { CRDT_PROTOCOL } from './protocol.ts'
 
 /** A simulated cluster with full membership and a broadcast tree. */
 class TestCluster {
@@ -47,8 +47,8 @@ class TestCluster {
 
   /** The number of messages sent so far, by tag. */
   get sent(): Readonly<Record<'digest' | 'summary' | 'delta', number>> {
-    const count = (tag: number): number => this.sim.counters.sent(VALUES_PROTOCOL, tag)
-    return { digest: count(VALUES_TAGS.digest), summary: count(VALUES_TAGS.summary), delta: count(VALUES_TAGS.delta) }
+    const count = (tag: number): number => this.sim.counters.sent(CRDT_PROTOCOL, tag)
+    return { digest: count(CRDT_TAGS.digest), summary: count(CRDT_TAGS.summary), delta: count(CRDT_TAGS.delta) }
   }
 
   #make(env: Env): Stack {
@@ -60,7 +60,7 @@ class TestCluster {
     const rendezvous = stack.mount(RENDEZVOUS_PROTOCOL, (own) => new Rendezvous(own, `n${env.self}`, members))
     const clock = new HybridClock(() => env.now(), { node: env.self })
     const ports = { broadcasts, rendezvous, members }
-    this.values[env.self] = stack.mount(VALUES_PROTOCOL, (own) => new CrdtReplicator(own, `n${env.self}`, clock, ports))
+    this.values[env.self] = stack.mount(CRDT_PROTOCOL, (own) => new CrdtReplicator(own, `n${env.self}`, clock, ports))
     this.#stacks[env.self] = stack
     return stack
   }

@@ -6,7 +6,7 @@ import type { DeliveredEvent, MemberGoneEvent, MemberJoinedEvent, PeersFoundEven
 import type { HybridClock } from '../../../replication/clocks/hybrid-clock.ts'
 import { type Change, decodeChanges, encodeChanges } from './changes.ts'
 import type { CrdtReplicatorEvent, ValueProblem } from './events.ts'
-import { type CrdtReplicatorMessage, VALUES_TAGS } from './messages.ts'
+import { type CrdtReplicatorMessage, CRDT_TAGS } from './messages.ts'
 import { type DurableValue, OpenValue, type UntypedValue, VALUE_TIMERS, type ValueHost } from './open-value.ts'
 import type { CrdtReplicatorPorts } from './ports.ts'
 import { SignedReplica } from './signed-replica.ts'
@@ -155,7 +155,7 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
 
   prepare(_from: PeerId, message: CrdtReplicatorMessage): Steps | undefined {
     const replica = this.#open.get(message.name)?.sync.replica
-    return replica instanceof SignedReplica && message.tag === VALUES_TAGS.delta
+    return replica instanceof SignedReplica && message.tag === CRDT_TAGS.delta
       ? replica.prepare(message.bytes)
       : undefined
   }
@@ -167,8 +167,8 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
     if (value !== undefined) {
       value.sync.onMessage(from, message)
       value.step()
-    } else if (tag !== VALUES_TAGS.notOpen && tag !== VALUES_TAGS.status)
-      this.#host.env.send(from, { tag: VALUES_TAGS.notOpen, name, request }, 'connection')
+    } else if (tag !== CRDT_TAGS.notOpen && tag !== CRDT_TAGS.status)
+      this.#host.env.send(from, { tag: CRDT_TAGS.notOpen, name, request }, 'connection')
   }
 
   onEvent(event: LayerEvent): void {

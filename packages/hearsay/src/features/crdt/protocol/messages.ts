@@ -1,7 +1,7 @@
 import type { Message } from '../../../core/message.ts'
 
 /** The tags of the CRDT replication messages. */
-export const VALUES_TAGS = {
+export const CRDT_TAGS = {
   digest: 0,
   status: 1,
   summary: 2,
@@ -27,7 +27,7 @@ export interface ValueHeader {
 
 /** Asks the receiver to compare its state with the sender's. Equal replicas have equal hashes. */
 export interface ValueDigest extends Message, ValueHeader {
-  readonly tag: typeof VALUES_TAGS.digest
+  readonly tag: typeof CRDT_TAGS.digest
   readonly hash: number
   /** A sequence number to echo in a {@link ValueStatus}, or 0 if the sender needs none. */
   readonly request: number
@@ -39,7 +39,7 @@ export interface ValueDigest extends Message, ValueHeader {
 
 /** The response to a digest or a delta that carries a sequence number. */
 export interface ValueStatus extends Message, ValueHeader {
-  readonly tag: typeof VALUES_TAGS.status
+  readonly tag: typeof CRDT_TAGS.status
   readonly request: number
   /** Whether the sender has all that the receiver had when it issued `request`; on disk, if the sender is durable. */
   readonly hasMerged: boolean
@@ -49,7 +49,7 @@ export interface ValueStatus extends Message, ValueHeader {
 
 /** Requests the updates that the sender lacks. */
 export interface ValueSummary extends Message, ValueHeader {
-  readonly tag: typeof VALUES_TAGS.summary
+  readonly tag: typeof CRDT_TAGS.summary
   readonly hash: number
   /** A sequence number to echo in the delta. */
   readonly request: number
@@ -59,7 +59,7 @@ export interface ValueSummary extends Message, ValueHeader {
 
 /** The response to a summary. */
 export interface ValueDelta extends Message, ValueHeader {
-  readonly tag: typeof VALUES_TAGS.delta
+  readonly tag: typeof CRDT_TAGS.delta
   readonly hash: number
   /** The `request` of the summary. */
   readonly respondsTo: number
@@ -72,7 +72,7 @@ export interface ValueDelta extends Message, ValueHeader {
 
 /** The response of a node that does not have the value open. */
 export interface ValueNotOpen extends Message {
-  readonly tag: typeof VALUES_TAGS.notOpen
+  readonly tag: typeof CRDT_TAGS.notOpen
   readonly name: string
   readonly request: number
 }

@@ -4,7 +4,7 @@ import { sha256 } from '../../../core/sha256.ts'
 import type { CrdtReplicatorEvent, ValueProblem } from './events.ts'
 import {
   type CrdtReplicatorMessage,
-  VALUES_TAGS,
+  CRDT_TAGS,
   type ValueDelta,
   type ValueDigest,
   type ValueHeader,
@@ -152,14 +152,14 @@ export class ValueSync {
   }
 
   onMessage(from: PeerId, message: CrdtReplicatorMessage): void {
-    if (message.tag === VALUES_TAGS.notOpen) return this.peers.onNotOpen(from)
+    if (message.tag === CRDT_TAGS.notOpen) return this.peers.onNotOpen(from)
     const peer = this.peers.update(from, message)
     if (message.kind !== this.replica.kind) return this.#onOtherKind(peer, message)
     this.#hasSeenSyncedPeer ||= message.isSynced
     const handle = (): void => {
-      if (message.tag === VALUES_TAGS.digest) this.#onDigest(peer, message)
-      else if (message.tag === VALUES_TAGS.status) this.#onStatus(peer, message)
-      else if (message.tag === VALUES_TAGS.summary) this.#onSummary(peer, message)
+      if (message.tag === CRDT_TAGS.digest) this.#onDigest(peer, message)
+      else if (message.tag === CRDT_TAGS.status) this.#onStatus(peer, message)
+      else if (message.tag === CRDT_TAGS.summary) this.#onSummary(peer, message)
       else this.#onDelta(peer, message)
     }
     const problem = problemOf(handle, () => this.#reportForgery(this.#setup.ports.members.nameOf(from)))
@@ -218,7 +218,7 @@ export class ValueSync {
 
   /** Responds, so that both nodes report the mismatch. */
   #onOtherKind(peer: ValuePeer, { tag, kind, request }: ValueDigest | ValueStatus | ValueSummary | ValueDelta): void {
-    if (tag === VALUES_TAGS.status) peer.responded = Math.max(peer.responded, this.#own(request))
+    if (tag === CRDT_TAGS.status) peer.responded = Math.max(peer.responded, this.#own(request))
     else this.#sendDiffers(peer.id, request)
     this.#reject(peer, {
       cause: 'type',
@@ -272,7 +272,7 @@ export class ValueSync {
     const bytes = (isEqual ? undefined : this.replica.since(summary)) ?? NOTHING
     const request = this.needsConfirmations ? this.nextSequence() : 0
     const delta = { hash: this.#summaryHash, respondsTo, request, isReply, bytes }
-    this.#send(peer.id, { tag: VALUES_TAGS.delta, ...this.#header, ...delta })
+    this.#send(peer.id, { tag: CRDT_TAGS.delta, ...this.#header, ...delta })
   }
 
   #onDelta(peer: ValuePeer, { hash, respondsTo, request, isReply, isSynced, bytes }: ValueDelta): void {
@@ -305,7 +305,7 @@ export class ValueSync {
     const { isSynced, hasDraft } = this.#header // they describe the state that was compared
     const send = (): void =>
       this.#send(to, {
-        tag: VALUES_TAGS.status,
+        tag: CRDT_TAGS.status,
         ...this.#header,
         isSynced,
         hasDraft,
@@ -325,17 +325,17 @@ export class ValueSync {
 
   #sendDigest(to: PeerId, fields: Partial<Pick<ValueDigest, 'request' | 'isQuery' | 'isReply'>>): void {
     const { request = 0, isQuery = false, isReply = false } = fields
-    this.#send(to, { tag: VALUES_TAGS.digest, ...this.#header, hash: this.#summaryHash, request, isQuery, isReply })
+    this.#send(to, { tag: CRDT_TAGS.digest, ...this.#header, hash: this.#summaryHash, request, isQuery, isReply })
   }
 
   #sendDiffers(to: PeerId, request: number): void {
-    this.#send(to, { tag: VALUES_TAGS.status, ...this.#header, request, hasMerged: false, isEqual: false })
+    this.#send(to, { tag: CRDT_TAGS.status, ...this.#header, request, hasMerged: false, isEqual: false })
   }
 
   #sendSummary(to: PeerId, isReply: boolean): void {
     const bytes = this.#summarize()
     const summary = { hash: this.#summaryHash, request: this.nextSequence(), isReply, bytes }
-    this.#send(to, { tag: VALUES_TAGS.summary, ...this.#header, ...summary })
+    this.#send(to, { tag: CRDT_TAGS.summary, ...this.#header, ...summary })
   }
 
   #send(to: PeerId, message: CrdtReplicatorMessage): void {

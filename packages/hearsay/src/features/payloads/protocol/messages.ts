@@ -1,7 +1,7 @@
 import type { Message } from '../../../core/message.ts'
 
-/** The tags of the bulk transfer messages. */
-export const BULK_TAGS = {
+/** The tags of the payload transfer messages. */
+export const PAYLOADS_TAGS = {
   have: 0,
   received: 1,
   want: 2,
@@ -18,18 +18,18 @@ interface PayloadMessage extends Message {
 
 /** Requests the manifest. */
 export interface ManifestRequest extends PayloadMessage {
-  readonly tag: typeof BULK_TAGS.request
+  readonly tag: typeof PAYLOADS_TAGS.request
 }
 
 /** An encoded manifest. Its hash identifies the payload. */
 export interface ManifestMessage extends Message {
-  readonly tag: typeof BULK_TAGS.manifest
+  readonly tag: typeof PAYLOADS_TAGS.manifest
   readonly bytes: Uint8Array
 }
 
 /** A bitfield of the parts that the sender has, least significant bit first. */
 export interface PartsBitfield extends PayloadMessage {
-  readonly tag: typeof BULK_TAGS.have
+  readonly tag: typeof PAYLOADS_TAGS.have
   /** The part number of the first bit, a multiple of 8. */
   readonly first: number
   readonly bits: Uint8Array
@@ -41,19 +41,19 @@ export interface PartsBitfield extends PayloadMessage {
 
 /** Announces parts that the sender has received since its last announcement. */
 export interface PartsReceived extends PayloadMessage {
-  readonly tag: typeof BULK_TAGS.received
+  readonly tag: typeof PAYLOADS_TAGS.received
   readonly parts: readonly number[]
 }
 
 /** Requests parts. */
 export interface PartsRequest extends PayloadMessage {
-  readonly tag: typeof BULK_TAGS.want
+  readonly tag: typeof PAYLOADS_TAGS.want
   readonly parts: readonly number[]
 }
 
 /** The data of one part. */
 export interface Part extends PayloadMessage {
-  readonly tag: typeof BULK_TAGS.part
+  readonly tag: typeof PAYLOADS_TAGS.part
   readonly part: number
   /** On the sending side, valid only during the call to `send`: the buffer is reused, so a runtime must not keep it. */
   readonly bytes: Uint8Array
@@ -61,11 +61,11 @@ export interface Part extends PayloadMessage {
 
 /** Ends an exchange: the sender has no transfer for the payload, or no longer needs the receiver. */
 export interface EndExchange extends PayloadMessage {
-  readonly tag: typeof BULK_TAGS.end
+  readonly tag: typeof PAYLOADS_TAGS.end
 }
 
-/** The messages of the bulk transfer protocol. */
-export type BulkMessage =
+/** The messages of the payload transfer protocol. */
+export type PayloadsMessage =
   | ManifestRequest
   | ManifestMessage
   | PartsBitfield

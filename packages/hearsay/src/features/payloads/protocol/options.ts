@@ -1,7 +1,7 @@
 import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
 
 /** Options for large payload transfers. The defaults are not from the paper. */
-export interface BulkOptions {
+export interface TransferOptions {
   /** Maximum outstanding part requests per peer. Default: 4 (256 KiB in flight). */
   readonly window: number
   /** Maximum outstanding part requests per payload, across all peers. Default: 24 (1.5 MiB). */
@@ -25,8 +25,8 @@ export interface BulkOptions {
   readonly maxTransfers: number
 }
 
-/** The default {@link BulkOptions}. */
-export const BULK_DEFAULTS: BulkOptions = {
+/** The default {@link TransferOptions}. */
+export const TRANSFER_DEFAULTS: TransferOptions = {
   window: 4,
   maxInFlight: 24,
   targetPeers: 12,
@@ -55,6 +55,6 @@ const LIMITS = {
  *
  * @throws {OptionError} For the first invalid or unknown option.
  */
-export function bulkOptions(overrides: Partial<BulkOptions> = {}): BulkOptions {
-  return resolveNumericOptions('bulk', BULK_DEFAULTS, LIMITS, overrides)
+export function transferOptions(overrides: Partial<TransferOptions> = {}): TransferOptions {
+  return resolveNumericOptions('bulk', TRANSFER_DEFAULTS, LIMITS, overrides)
 }

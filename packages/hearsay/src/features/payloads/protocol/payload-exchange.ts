@@ -4,10 +4,10 @@ import type { LayerEvent, RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { PeerDiscovery, MembershipEvent, PeersFoundEvent } from '../../../core/ports.ts'
 import { ChunkHashes } from './chunk-hashes.ts'
-import type { BulkEvent } from './events.ts'
+import type { PayloadsEvent } from './events.ts'
 import { decodeManifest, encodeManifest, type Manifest, type Sha256 } from './manifest.ts'
-import { BULK_TAGS, type BulkMessage, type Part, type PartsBitfield } from './messages.ts'
-import { type BulkOptions, bulkOptions } from './options.ts'
+import { PAYLOADS_TAGS, type PayloadsMessage, type Part, type PartsBitfield } from './messages.ts'
+import { type TransferOptions, transferOptions } from './options.ts'
 import type { PartSource, PartStore } from './part-store.ts'
 import type { TransferPeer } from './transfer-peer.ts'
 import { Transfer } from './transfer.ts'
@@ -15,8 +15,8 @@ import { Uploads } from './uploads.ts'
 
 const TIMER = { announce: 0, poll: 1 } as const
 
-/** Counters of the bulk transfer layer, for metrics. */
-export interface BulkCounters {
+/** Counters of the payload transfer layer, for metrics. */
+export interface TransferCounters {
   partsSent: number
   partsReceived: number
   /** Parts that were duplicates or were not needed. */
@@ -38,35 +38,35 @@ export interface BulkCounters {
  * const participants = new Participants(env)
  * const trackers = stack.mount(RENDEZVOUS_PROTOCOL, (own) => new Rendezvous(own, 'web-1', participants))
  * const sha256 = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
- * const bulk = stack.mount(BULK_PROTOCOL, (own) => new Bulk(own, trackers, sha256))
+ * const exchange = stack.mount(PAYLOADS_PROTOCOL, (own) => new PayloadExchange(own, trackers, sha256))
  */
-export class Bulk implements Layer<BulkMessage> {
+export class PayloadExchange implements Layer<PayloadsMessage> {
   readonly eventTypes: readonly string[] = ['peers-found', 'member-gone']
-  readonly #env: Env<BulkMessage>
+  readonly #env: Env<PayloadsMessage>
   readonly #tracker: PeerDiscovery
   readonly #sha256: Sha256
-  readonly #options: BulkOptions
+  readonly #options: TransferOptions
   readonly #transfers = new Map<string, Transfer>()
   /** Ids of the payloads whose manifest is being looked up. */
   readonly #lookups = new Map<string, Uint8Array>()
   readonly #uploads: Uploads
-  readonly #counters: BulkCounters = { partsSent: 0, partsReceived: 0, unwanted: 0, bad: 0, stalled: 0 }
+  readonly #counters: TransferCounters = { partsSent: 0, partsReceived: 0, unwanted: 0, bad: 0, stalled: 0 }
   #isAnnounceScheduled = false
   #isPollScheduled = false
 
   /** @throws {OptionError} If an option is invalid. */
-  constructor(env: Env<BulkMessage>, tracker: PeerDiscovery, sha256: Sha256, options: Partial<BulkOptions> = {}) {
+  constructor(env: Env<PayloadsMessage>, tracker: PeerDiscovery, sha256: Sha256, options: Partial<TransferOptions> = {}) {
     this.#env = env
     this.#tracker = tracker
     this.#sha256 = sha256
-    this.#options = bulkOptions(options)
+    this.#options = transferOptions(options)
     this.#uploads = new Uploads((to, { id }, part, bytes) => {
       this.#counters.partsSent++
-      this.#send(to, { tag: BULK_TAGS.part, id, part, bytes })
+      this.#send(to, { tag: PAYLOADS_TAGS.part, id, part, bytes })
     })
   }
 
-  get counters(): Readonly<BulkCounters> {
+  get counters(): Readonly<TransferCounters> {
     return this.#counters
   }
 
@@ -120,20 +120,20 @@ export class Bulk implements Layer<BulkMessage> {
 
   start(): void {}
 
-  onMessage(from: PeerId, message: BulkMessage): void {
+  onMessage(from: PeerId, message: PayloadsMessage): void {
     if (!this.#tracker.includes(from)) return
-    if (message.tag === BULK_TAGS.manifest) return this.#onManifest(message.bytes)
+    if (message.tag === PAYLOADS_TAGS.manifest) return this.#onManifest(message.bytes)
     const transfer = this.#transfers.get(toHex(message.id))
-    if (message.tag === BULK_TAGS.end) return transfer && this.#removePeer(transfer, from)
+    if (message.tag === PAYLOADS_TAGS.end) return transfer && this.#removePeer(transfer, from)
     if (transfer === undefined) return this.#sendEndExchange(from, message.id)
-    if (message.tag === BULK_TAGS.request) {
-      return this.#send(from, { tag: BULK_TAGS.manifest, bytes: encodeManifest(transfer.manifest) })
+    if (message.tag === PAYLOADS_TAGS.request) {
+      return this.#send(from, { tag: PAYLOADS_TAGS.manifest, bytes: encodeManifest(transfer.manifest) })
     }
     const remote = this.#peerState(transfer, from, message)
     if (remote === undefined) return this.#sendEndExchange(from, message.id)
-    if (message.tag === BULK_TAGS.want) return this.#uploads.add(from, transfer, message.parts)
-    if (message.tag === BULK_TAGS.part) return this.#onPart(transfer, from, remote, message)
-    if (message.tag === BULK_TAGS.received) for (const part of message.parts) remote.has.add(part)
+    if (message.tag === PAYLOADS_TAGS.want) return this.#uploads.add(from, transfer, message.parts)
+    if (message.tag === PAYLOADS_TAGS.part) return this.#onPart(transfer, from, remote, message)
+    if (message.tag === PAYLOADS_TAGS.received) for (const part of message.parts) remote.has.add(part)
     else this.#onHave(transfer, from, remote, message)
     if (transfer.have.isComplete && remote.has.isComplete) this.#endExchange(transfer, from)
     else this.#requestParts(transfer, from)
@@ -166,7 +166,7 @@ export class Bulk implements Layer<BulkMessage> {
   #onPeersFound({ interest, peers }: PeersFoundEvent): void {
     const key = toHex(interest)
     if (this.#lookups.has(key)) {
-      for (const peer of peers.slice(0, MANIFEST_FANOUT)) this.#send(peer, { tag: BULK_TAGS.request, id: interest })
+      for (const peer of peers.slice(0, MANIFEST_FANOUT)) this.#send(peer, { tag: PAYLOADS_TAGS.request, id: interest })
     }
     const transfer = this.#transfers.get(key)
     if (transfer === undefined || transfer.have.isComplete) return
@@ -185,13 +185,13 @@ export class Bulk implements Layer<BulkMessage> {
     const manifest = this.#lookups.has(key) ? decodeManifest(bytes) : undefined
     if (manifest === undefined) return
     this.#lookups.delete(key)
-    this.#emit({ type: 'bulk-found', key, manifest })
+    this.#emit({ type: 'payload-found', key, manifest })
   }
 
   /** Returns the state of the sender. An opening `have` message adds the sender as a peer if the limit allows. */
-  #peerState(transfer: Transfer, from: PeerId, message: BulkMessage): TransferPeer | undefined {
+  #peerState(transfer: Transfer, from: PeerId, message: PayloadsMessage): TransferPeer | undefined {
     const remote = transfer.peers.get(from)
-    if (message.tag !== BULK_TAGS.have || !message.wantsReply) return remote
+    if (message.tag !== PAYLOADS_TAGS.have || !message.wantsReply) return remote
     const hasCapacity = remote !== undefined || transfer.peers.size < this.#options.maxPeers
     return hasCapacity ? transfer.addPeer(from) : undefined
   }
@@ -237,10 +237,10 @@ export class Bulk implements Layer<BulkMessage> {
     })
   }
 
-  /** Disconnects from peers that are also complete, and emits `bulk-done`. */
+  /** Disconnects from peers that are also complete, and emits `payload-done`. */
   #onDone(transfer: Transfer): void {
     for (const [peer, { has }] of transfer.peers) if (has.isComplete) this.#endExchange(transfer, peer)
-    this.#emit({ type: 'bulk-done', key: transfer.key })
+    this.#emit({ type: 'payload-done', key: transfer.key })
   }
 
   #endExchange(transfer: Transfer, peer: PeerId): void {
@@ -254,7 +254,7 @@ export class Bulk implements Layer<BulkMessage> {
     const { window, maxInFlight } = this.#options
     const capacity = Math.min(window - remote.requested.size, maxInFlight - transfer.inFlight)
     const parts = transfer.choose(remote, capacity, this.#env.now(), () => this.#env.random())
-    if (parts.length > 0) this.#send(peer, { tag: BULK_TAGS.want, id: transfer.id, parts })
+    if (parts.length > 0) this.#send(peer, { tag: PAYLOADS_TAGS.want, id: transfer.id, parts })
   }
 
   #requestFromAll(transfer: Transfer): void {
@@ -263,7 +263,7 @@ export class Bulk implements Layer<BulkMessage> {
 
   #sendBitfield(transfer: Transfer, peer: PeerId, wantsReply: boolean): void {
     for (const { first, bits } of transfer.have.slices(MAX_BITFIELD_BYTES)) {
-      this.#send(peer, { tag: BULK_TAGS.have, id: transfer.id, first, bits, wantsReply: wantsReply && first === 0 })
+      this.#send(peer, { tag: PAYLOADS_TAGS.have, id: transfer.id, first, bits, wantsReply: wantsReply && first === 0 })
     }
   }
 
@@ -272,8 +272,8 @@ export class Bulk implements Layer<BulkMessage> {
     for (const transfer of this.#transfers.values()) {
       const newParts = transfer.unannounced.splice(0)
       for (let at = 0; at < newParts.length; at += MAX_ANNOUNCED_PARTS) {
-        const announcement: BulkMessage = {
-          tag: BULK_TAGS.received,
+        const announcement: PayloadsMessage = {
+          tag: PAYLOADS_TAGS.received,
           id: transfer.id,
           parts: newParts.slice(at, at + MAX_ANNOUNCED_PARTS),
         }
@@ -323,14 +323,14 @@ export class Bulk implements Layer<BulkMessage> {
   }
 
   #sendEndExchange(to: PeerId, id: Uint8Array): void {
-    this.#send(to, { tag: BULK_TAGS.end, id })
+    this.#send(to, { tag: PAYLOADS_TAGS.end, id })
   }
 
-  #send(to: PeerId, message: BulkMessage): void {
+  #send(to: PeerId, message: PayloadsMessage): void {
     this.#env.send(to, message, 'connection')
   }
 
-  #emit(event: BulkEvent): void {
+  #emit(event: PayloadsEvent): void {
     this.#env.emit(event)
   }
 }

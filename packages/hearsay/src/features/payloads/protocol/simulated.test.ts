@@ -9,13 +9,13 @@ import { Participants } from '../../../replication/overlay/protocol/participants
 import { RENDEZVOUS_TAGS } from '../../../replication/rendezvous/protocol/messages.ts'
 import { RENDEZVOUS_PROTOCOL } from '../../../replication/rendezvous/protocol/protocol.ts'
 import { Rendezvous } from '../../../replication/rendezvous/protocol/rendezvous.ts'
-import { Bulk } from './payload-exchange.ts'
-import type { BulkEvent } from './events.ts'
+import { PayloadExchange } from './payload-exchange.ts'
+import type { PayloadsEvent } from './events.ts'
 import { CHUNK_BYTES, encodeManifest, HASH_BYTES, type Manifest, createManifest, partCount } from './manifest.ts'
-import { BULK_TAGS, type BulkMessage } from './messages.ts'
-import type { BulkOptions } from './options.ts'
+import { PAYLOADS_TAGS, type PayloadsMessage } from './messages.ts'
+import type { TransferOptions } from './options.ts'
 import type { PartStore } from './part-store.ts'
-import { BULK_PROTOCOL } from './protocol.ts'
+import { PAYLOADS_PROTOCOL } from './protocol.ts'
 
 const sha256 = (bytes: Uint8Array): Uint8Array => new Uint8Array(createHash('sha256').update(bytes).digest())
 
@@ -97,24 +97,24 @@ class Disk implements Layer {
 /** A simulated cluster with full membership and one payload. */
 class Cluster {
   readonly sim: Simulation
-  readonly bulks: Bulk[] = []
+  readonly exchanges: PayloadExchange[] = []
   readonly disks: Disk[] = []
   readonly done = new Set<number>()
   readonly payload: Payload
   readonly #size: number
-  readonly #options: Partial<BulkOptions>
+  readonly #options: Partial<TransferOptions>
 
   constructor(
     seed: number,
     size: number,
-    { chunks = 40, ...options }: Partial<BulkOptions> & { readonly chunks?: number } = {},
+    { chunks = 40, ...options }: Partial<TransferOptions> & { readonly chunks?: number } = {},
     others: Readonly<Record<number, (env: Env) => Layer>> = {},
   ) {
     this.payload = new Payload(chunks)
     this.#size = size
     this.#options = options
     this.sim = new Simulation({ seed, network: { latency: { kind: 'uniform', minMs: 1, maxMs: 5 } } })
-    this.sim.onEvent(({ index }, event) => this.#onEvent(index, event as BulkEvent))
+    this.sim.onEvent(({ index }, event) => this.#onEvent(index, event as PayloadsEvent))
     for (let i = 0; i < size; i++) this.sim.addNode(others[i] ?? ((env) => this.createStack(env)))
   }
 
@@ -123,7 +123,7 @@ class Cluster {
     const stack = new Stack(env)
     const participants = stack.add({}, (own) => new Participants(own))
     const tracker = stack.mount(RENDEZVOUS_PROTOCOL, (own) => new Rendezvous(own, `n${env.self}`, participants))
-    this.bulks[env.self] = stack.mount(BULK_PROTOCOL, (own) => new Bulk(own, tracker, sha256, this.#options))
+    this.exchanges[env.self] = stack.mount(PAYLOADS_PROTOCOL, (own) => new PayloadExchange(own, tracker, sha256, this.#options))
     this.disks[env.self] = stack.add({}, (own) => new Disk(own))
     for (let peer = 0; peer < this.#size; peer++) if (peer !== env.self) stack.onEvent(joined(peer))
     return stack
@@ -131,14 +131,14 @@ class Cluster {
 
   offer(node: number): void {
     const { manifest, hashes, chunks } = this.payload
-    this.bulks[node]?.offer(manifest, hashes, this.#createStore(node, chunks))
+    this.exchanges[node]?.offer(manifest, hashes, this.#createStore(node, chunks))
     this.done.add(node)
   }
 
   /** Makes a node look up and fetch the payload. */
   fetch(node: number, has: readonly (Uint8Array | undefined)[] = []): void {
     this.#createStore(node, has)
-    this.bulks[node]?.lookUp(this.payload.id)
+    this.exchanges[node]?.lookUp(this.payload.id)
   }
 
   /** Runs until all the given nodes have the payload. */
@@ -155,8 +155,8 @@ class Cluster {
     return this.disks[node]?.store?.chunks ?? []
   }
 
-  sum(key: keyof Bulk['counters']): number {
-    return this.bulks.reduce((total, bulk) => total + bulk.counters[key], 0)
+  sum(key: keyof PayloadExchange['counters']): number {
+    return this.exchanges.reduce((total, exchange) => total + exchange.counters[key], 0)
   }
 
   #createStore(node: number, chunks: readonly (Uint8Array | undefined)[]): MemoryStore {
@@ -165,10 +165,10 @@ class Cluster {
     return disk.store
   }
 
-  #onEvent(node: number, event: BulkEvent): void {
-    if (event.type === 'bulk-done') this.done.add(node)
-    else if (event.type === 'bulk-found') {
-      this.bulks[node]?.fetch(event.manifest, this.disks[node]?.store as MemoryStore)
+  #onEvent(node: number, event: PayloadsEvent): void {
+    if (event.type === 'payload-done') this.done.add(node)
+    else if (event.type === 'payload-found') {
+      this.exchanges[node]?.fetch(event.manifest, this.disks[node]?.store as MemoryStore)
     }
   }
 }
@@ -182,7 +182,7 @@ function range(from: number, to: number): number[] {
   return Array.from({ length: to - from }, (_, i) => from + i)
 }
 
-describe('Bulk', () => {
+describe('PayloadExchange', () => {
   it.each([1, 2, 3])(
     'delivers each part once to every node, mostly from nodes other than the source, seed %i',
     (seed) => {
@@ -196,7 +196,7 @@ describe('Bulk', () => {
         9 * parts,
         0,
       ])
-      expect(cluster.bulks[0]?.counters.partsSent).toBeLessThan(4 * parts)
+      expect(cluster.exchanges[0]?.counters.partsSent).toBeLessThan(4 * parts)
     },
   )
 
@@ -219,7 +219,7 @@ describe('Bulk', () => {
     const others = range(0, 60).filter((node) => node !== 30)
     for (const node of others) cluster.fetch(node)
     cluster.run(...others)
-    expect(cluster.bulks[30]?.counters.partsSent).toBeLessThan(20 * partCount(cluster.payload.manifest))
+    expect(cluster.exchanges[30]?.counters.partsSent).toBeLessThan(20 * partCount(cluster.payload.manifest))
   })
 
   it('waits until a node offers the payload', () => {
@@ -235,7 +235,7 @@ describe('Bulk', () => {
     const manifest = { size: 0, pages: new Uint8Array(0) }
     const store = new MemoryStore(cluster.disks[0]?.env as Env, [])
     ;(cluster.disks[0] as Disk).store = store
-    cluster.bulks[0]?.fetch(manifest, store)
+    cluster.exchanges[0]?.fetch(manifest, store)
     cluster.sim.run(10)
     expect([...cluster.done]).toEqual([0])
   })
@@ -253,7 +253,7 @@ describe('Bulk', () => {
     cluster.sim.nodes[3]?.restart((env) => cluster.createStack(env))
     cluster.fetch(3, half)
     cluster.run(3)
-    expect(cluster.bulks[3]?.counters.partsReceived).toBe(partCount(cluster.payload.manifest) - kept + 1)
+    expect(cluster.exchanges[3]?.counters.partsReceived).toBe(partCount(cluster.payload.manifest) - kept + 1)
   })
 
   it('completes from other nodes after the source crashes', () => {
@@ -273,7 +273,7 @@ describe('Bulk', () => {
     cluster.fetch(2)
     cluster.sim.runUntil(() => cluster.chunksOf(2).filter(Boolean).length >= 10, 60_000)
     const key = Buffer.from(cluster.payload.id).toString('hex')
-    cluster.bulks[0]?.close(key)
+    cluster.exchanges[0]?.close(key)
     cluster.run(2)
     expect(cluster.sum('stalled')).toBe(0)
   })
@@ -287,55 +287,55 @@ describe('Bulk', () => {
       onTimer() {},
       onEvent() {},
       onMessage(from, message) {
-        const received = message as BulkMessage
-        const send = (answer: BulkMessage): void => env.send(from, answer, 'connection')
+        const received = message as PayloadsMessage
+        const send = (answer: PayloadsMessage): void => env.send(from, answer, 'connection')
         const bits = new Uint8Array(6).fill(255)
-        if (received.tag === BULK_TAGS.have && received.wantsReply) {
-          send({ tag: BULK_TAGS.have, id: received.id, first: 0, bits, wantsReply: true })
+        if (received.tag === PAYLOADS_TAGS.have && received.wantsReply) {
+          send({ tag: PAYLOADS_TAGS.have, id: received.id, first: 0, bits, wantsReply: true })
         }
-        if (received.tag !== BULK_TAGS.want || label === 'nothing') return
+        if (received.tag !== PAYLOADS_TAGS.want || label === 'nothing') return
         for (const part of received.parts) {
-          send({ tag: BULK_TAGS.part, id: received.id, part, bytes: new Uint8Array(part === 41 ? 41 * HASH_BYTES : 9) })
+          send({ tag: PAYLOADS_TAGS.part, id: received.id, part, bytes: new Uint8Array(part === 41 ? 41 * HASH_BYTES : 9) })
         }
       },
     })
     const faultyPeer = (env: Env): Layer => {
       const stack = new Stack(env)
-      stack.mount(BULK_PROTOCOL, faultyLayer)
+      stack.mount(PAYLOADS_PROTOCOL, faultyLayer)
       return stack
     }
     const cluster = new Cluster(3, 6, {}, { 5: faultyPeer })
     cluster.offer(0)
     cluster.fetch(1)
     const { id } = cluster.payload
-    const hello: BulkMessage = {
-      tag: BULK_TAGS.have,
+    const hello: PayloadsMessage = {
+      tag: PAYLOADS_TAGS.have,
       id,
       first: 0,
       bits: new Uint8Array(6).fill(255),
       wantsReply: true,
     }
     cluster.sim.runUntil(() => cluster.chunksOf(1).filter(Boolean).length >= 1, 60_000)
-    cluster.bulks[1]?.onMessage(5 as PeerId, hello)
+    cluster.exchanges[1]?.onMessage(5 as PeerId, hello)
     cluster.run(1)
-    expect(cluster.bulks[1]?.counters[counter]).toBeGreaterThan(0)
+    expect(cluster.exchanges[1]?.counters[counter]).toBeGreaterThan(0)
   })
 
   it('ignores unsolicited messages and enforces maxTransfers', () => {
     const cluster = new Cluster(1, 2)
     cluster.offer(0)
     const id = new Uint8Array(HASH_BYTES)
-    const stray: BulkMessage[] = [
-      { tag: BULK_TAGS.part, id, part: 0, bytes: new Uint8Array(9) },
-      { tag: BULK_TAGS.want, id: cluster.payload.id, parts: [0, 1e9, -1] },
-      { tag: BULK_TAGS.received, id, parts: [7] },
-      { tag: BULK_TAGS.manifest, bytes: encodeManifest(cluster.payload.manifest) },
+    const stray: PayloadsMessage[] = [
+      { tag: PAYLOADS_TAGS.part, id, part: 0, bytes: new Uint8Array(9) },
+      { tag: PAYLOADS_TAGS.want, id: cluster.payload.id, parts: [0, 1e9, -1] },
+      { tag: PAYLOADS_TAGS.received, id, parts: [7] },
+      { tag: PAYLOADS_TAGS.manifest, bytes: encodeManifest(cluster.payload.manifest) },
     ]
-    for (const message of stray) cluster.bulks[0]?.onMessage(1 as PeerId, message)
+    for (const message of stray) cluster.exchanges[0]?.onMessage(1 as PeerId, message)
     cluster.sim.run(100)
     expect([cluster.sum('partsReceived'), cluster.sum('partsSent')]).toEqual([0, 0])
     const open = (size: number): unknown =>
-      cluster.bulks[1]?.fetch({ size, pages: new Uint8Array(HASH_BYTES) }, cluster.disks[0]?.store as MemoryStore)
+      cluster.exchanges[1]?.fetch({ size, pages: new Uint8Array(HASH_BYTES) }, cluster.disks[0]?.store as MemoryStore)
     for (let size = 1; size <= 256; size++) open(size)
     expect(() => open(257)).toThrow('more than 256 large payloads')
   })

@@ -165,7 +165,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
     const knownEvent = event as RuntimeEvent | MembershipEvent
     if (knownEvent.type === 'undeliverable' || knownEvent.type === 'unreachable') this.#onGone(knownEvent.to)
     else if (knownEvent.type === 'member-gone') this.#onGone(knownEvent.member.peer)
-    else if (knownEvent.type === 'member-joined') this.#onMember(knownEvent.member.peer)
+    else if (knownEvent.type === 'member-joined') this.onMember(knownEvent.member.peer)
     else if (knownEvent.type === 'connection' && !knownEvent.isOpen) this.#onConnectionLost(knownEvent.peer)
   }
 
@@ -377,7 +377,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
    * The decision waits until the rest of a merged member list has been reported. Otherwise the first members of a long
    * list would all be adopted and then evicted, at the cost of a connection each.
    */
-  #onMember(peer: PeerId): void {
+  protected onMember(peer: PeerId): void {
     if (this.#hasLeft || this.#contacts?.includes?.(peer) === false) return
     if (this.#newMembers === undefined) this.#env.setTimer(0, TIMER.adopt, 0)
     ;(this.#newMembers ??= new Set()).add(peer)
