@@ -119,7 +119,13 @@ async function recordAgent(dataDir: string, identities: Identities): Promise<voi
   for (const name of ['config', UNSAFE_STORE]) await (await agent.store(name)).set('name', name)
   await agent.node.revoke(createRevocation({ publicKey: identities.revoked, operatorKey }))
   // A member that is absent during a rotation keeps it from finishing.
-  const b = await createDataNode({ name: 'b', ...LOCAL, key: CLUSTER_KEY, strict: identities.b, join: agent.node.address })
+  const b = await createDataNode({
+    name: 'b',
+    ...LOCAL,
+    key: CLUSTER_KEY,
+    strict: identities.b,
+    join: agent.node.address,
+  })
   await b.ready
   await b.close()
   await waitUntil('b to fail', () => agent.node.member('b')?.status === 'failed')

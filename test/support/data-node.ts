@@ -1,6 +1,10 @@
 import { createNode, type HearsayNode, type NodeOptions } from '../../packages/hearsay/src/index.ts'
 import { type AnyPlugin, crdt, payloads, store } from '../../packages/hearsay/src/plugins/index.ts'
-import { type VirtualNetwork, type VirtualNetworkOptions, virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
+import {
+  type VirtualNetwork,
+  type VirtualNetworkOptions,
+  virtualNetwork,
+} from '../../packages/hearsay/src/testing/index.ts'
 
 /** The optional plugins that hold data. */
 export const DATA_PLUGINS = [crdt(), store(), payloads()] as const
@@ -22,5 +26,8 @@ export function dataNetwork(options: VirtualNetworkOptions = {}): DataNetwork {
 export async function createDataNode<const P extends readonly AnyPlugin[] = []>(
   options: NodeOptions<P> = {},
 ): Promise<DataNode<P>> {
-  return (await createNode({ ...options, plugins: [...DATA_PLUGINS, ...(options.plugins ?? [])] })) as unknown as DataNode<P>
+  return (await createNode({
+    ...options,
+    plugins: [...DATA_PLUGINS, ...(options.plugins ?? [])],
+  })) as unknown as DataNode<P>
 }

@@ -7,10 +7,7 @@ export type Three<T> = [T, T, T, ...T[]]
 export type Options = Pick<NodeOptions, 'reputation' | 'partition'>
 
 /** Starts n0, n1 and so on. */
-export async function cluster(
-  size = 3,
-  options: Options = {},
-): Promise<{ net: DataNetwork; nodes: Three<DataNode> }> {
+export async function cluster(size = 3, options: Options = {}): Promise<{ net: DataNetwork; nodes: Three<DataNode> }> {
   const net = dataNetwork()
   const nodes = await net.createCluster(size, (i) => ({ name: `n${i}`, ...options }))
   return { net, nodes: nodes as Three<DataNode> }

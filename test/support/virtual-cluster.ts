@@ -2,7 +2,10 @@ import type { HearsayNode } from '../../packages/hearsay/src/index.ts'
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 
 /** Creates a cluster of nodes n0, n1, … and waits until its overlay is connected. */
-export async function createConnectedCluster<N extends HearsayNode>(net: VirtualNetwork<N>, size: number): Promise<N[]> {
+export async function createConnectedCluster<N extends HearsayNode>(
+  net: VirtualNetwork<N>,
+  size: number,
+): Promise<N[]> {
   const nodes: N[] = []
   for (let i = 0; i < size; i++) {
     nodes.push(await net.createNode({ name: `n${i}`, ...(i === 0 ? {} : { join: 'n0' }) }))

@@ -13,7 +13,9 @@ import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
 import type { StrongStoreOptions } from './strong/options.ts'
 import type { ServiceOptions } from './services/api.ts'
 
-type AgentPlugins = readonly ReturnType<typeof store | typeof crdt | typeof payloads | typeof catalog | typeof federation>[]
+type AgentPlugins = readonly ReturnType<
+  typeof store | typeof crdt | typeof payloads | typeof catalog | typeof federation
+>[]
 
 /** The node of an agent. It has the `store`, `crdt`, `payloads`, `catalog` and `federation` plugins besides the default ones. */
 export type AgentNode = HearsayNode<AgentPlugins>
@@ -163,6 +165,12 @@ export function toNodeOptions(
     catalog({ datacenter, restartGraceMs, bootId: bootId() }),
     federation({ wan, expireAfterMs: federationOptions?.expireAfterMs }),
   ]
-  const plugins = [...data, ...discovery, ...more, ...kubernetesPlugins(kubernetes), ...ownPlugins] as unknown as AgentPlugins
+  const plugins = [
+    ...data,
+    ...discovery,
+    ...more,
+    ...kubernetesPlugins(kubernetes),
+    ...ownPlugins,
+  ] as unknown as AgentPlugins
   return { ...nodeOptions, plugins, insecure: insecureGossip, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
 }

@@ -91,7 +91,10 @@ async function defineNetwork(source: string): Promise<void> {
 
 async function defineCluster(source: string): Promise<Step> {
   const { clock, endpointState, gossipsub, mailbox, relay, rumor } = extras
-  const net = testing.virtualNetwork({ strict: source.includes('OPERATOR_KEY'), plugins: [plugins.crdt(), plugins.payloads(), plugins.store()] })
+  const net = testing.virtualNetwork({
+    strict: source.includes('OPERATOR_KEY'),
+    plugins: [plugins.crdt(), plugins.payloads(), plugins.store()],
+  })
   process.env['OPERATOR_KEY'] = net.operator.privateKey
   const names = ['web-1', 'db-1', 'web-2', 'web-3']
   const nodes = await net.createCluster(names.length, (i) => ({

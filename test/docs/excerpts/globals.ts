@@ -6,7 +6,17 @@ import { extras, hearsay, http, plugins } from './library.ts'
 
 /** A node with the plugins that an excerpt may assume. */
 export type FullNode = HearsayNode<
-  ReturnType<(typeof plugins & typeof extras)['cache' | 'catalog' | 'crdt' | 'mailbox' | 'payloads' | 'ring' | 'singleton' | 'store']>[]
+  ReturnType<
+    (typeof plugins & typeof extras)[
+      | 'cache'
+      | 'catalog'
+      | 'crdt'
+      | 'mailbox'
+      | 'payloads'
+      | 'ring'
+      | 'singleton'
+      | 'store']
+  >[]
 >
 
 /** The `node` that an excerpt assumes, and the other member of its cluster. */

@@ -7,10 +7,7 @@ import { CounterTable } from '../../../packages/hearsay/src/features/crdt/protoc
 import { type CrdtState, encodeState } from '../../../packages/hearsay/src/features/crdt/protocol/types/crdt.ts'
 import { GCounter } from '../../../packages/hearsay/src/features/crdt/protocol/types/g-counter.ts'
 import { decodeChanges, encodeChanges } from '../../../packages/hearsay/src/features/crdt/protocol/changes.ts'
-import {
-  type CrdtReplicatorMessage,
-  CRDT_TAGS,
-} from '../../../packages/hearsay/src/features/crdt/protocol/messages.ts'
+import { type CrdtReplicatorMessage, CRDT_TAGS } from '../../../packages/hearsay/src/features/crdt/protocol/messages.ts'
 import { encodePieces, type Piece, signPiece } from '../../../packages/hearsay/src/features/crdt/protocol/pieces.ts'
 import { CRDT_PROTOCOL } from '../../../packages/hearsay/src/features/crdt/protocol/protocol.ts'
 

@@ -47,13 +47,7 @@ export class Application {
   /** The latest incarnation of each live member, by name. */
   readonly #incarnations = new Map<string, number>()
 
-  constructor(
-    net: DataNetwork,
-    history: History,
-    node: DataNode,
-    seeds: readonly Process[],
-    predecessor?: Process,
-  ) {
+  constructor(net: DataNetwork, history: History, node: DataNode, seeds: readonly Process[], predecessor?: Process) {
     this.#net = net
     this.#history = history
     this.node = node

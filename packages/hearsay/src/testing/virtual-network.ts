@@ -25,7 +25,9 @@ import { DATAGRAM_WIRE, type VirtualMachine, VirtualWorld } from './virtual-mach
 import { VirtualTcp } from './virtual-tcp.ts'
 
 /** Options for {@link virtualNetwork}: the simulator's network model, and the following. */
-export interface VirtualNetworkOptions<P extends readonly AnyPlugin[] = []> extends NetworkOptions, Pick<SimOptions, 'trace' | 'serviceMs' | 'driftPpm'> {
+export interface VirtualNetworkOptions<P extends readonly AnyPlugin[] = []>
+  extends NetworkOptions,
+    Pick<SimOptions, 'trace' | 'serviceMs' | 'driftPpm'> {
   /** The seed for all randomness. The same seed reproduces the same run. Default: 1. */
   readonly seed?: number
   /**
@@ -65,7 +67,9 @@ export interface VirtualMachineOptions {
 export type VirtualNodeOptions<P extends readonly AnyPlugin[] = []> = PortableNodeOptions<P> & VirtualMachineOptions
 
 /** The type of the node that follows `N` with the options `O`. It keeps the plugins of `N` unless `O` has its own. */
-export type Successor<N, O, Base = HearsayNode> = O extends { readonly plugins: infer P extends readonly AnyPlugin[] } ? Extended<Base, P> : N
+export type Successor<N, O, Base = HearsayNode> = O extends { readonly plugins: infer P extends readonly AnyPlugin[] }
+  ? Extended<Base, P>
+  : N
 
 /** A node with the plugins of its network, and its own. */
 type Extended<Base, P extends readonly AnyPlugin[]> = P extends readonly [] ? Base : HearsayNode<P> & Base
@@ -145,7 +149,12 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   /** Errors that reject the call that advances time: bugs in protocols, and failed restarts of a fault schedule. */
   readonly #failures: unknown[] = []
 
-  constructor({ regionLatencyMs, strict = false, plugins = [], ...options }: VirtualNetworkOptions<readonly AnyPlugin[]>) {
+  constructor({
+    regionLatencyMs,
+    strict = false,
+    plugins = [],
+    ...options
+  }: VirtualNetworkOptions<readonly AnyPlugin[]>) {
     this.#plugins = plugins
     this.#isStrict = strict
     const { seed = 1, trace = 'hash', serviceMs, driftPpm = 0, mtu, sendBufferBytes = 262_144, ...network } = options

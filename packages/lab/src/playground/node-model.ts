@@ -1,5 +1,13 @@
 import type { HearsayNode } from 'hearsay'
-import { HearsayError, type Plugin, type PluginContext, ring, type RingApi, store, type StoreApi } from 'hearsay/plugins'
+import {
+  HearsayError,
+  type Plugin,
+  type PluginContext,
+  ring,
+  type RingApi,
+  store,
+  type StoreApi,
+} from 'hearsay/plugins'
 import { type VirtualNetwork, virtualNetwork, type VirtualNodeOptions } from 'hearsay/testing'
 import { type Simulation, SWIM_TAGS } from 'hearsay/unstable'
 import { nodeName } from '../layers/membership.ts'

@@ -45,7 +45,12 @@ export async function runReplica(plan: ReplicaPlan): Promise<void> {
   const stop = new AbortController()
   process.once('SIGUSR2', () => stop.abort())
   report({ type: 'up' })
-  const node = await createDataNode({ name: plan.name, bind: plan.address, join: plan.join, tags: { [FETCHING]: 'yes' } })
+  const node = await createDataNode({
+    name: plan.name,
+    bind: plan.address,
+    join: plan.join,
+    tags: { [FETCHING]: 'yes' },
+  })
   const store = await node.store('orders', { durable: plan.folder })
   process.once(
     'SIGTERM',

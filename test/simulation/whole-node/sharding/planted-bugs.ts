@@ -31,7 +31,9 @@ function changeRingOptions(node: HearsayNode, change: (options: RingOptions) => 
 
 /** Changes the task of each singleton that is started from now on. */
 function changeTasks(node: HearsayNode, change: (task: Task) => Task): void {
-  wrap(node as typeof node & ShardingNode, 'singleton', (start, name, task, options) => start(name, change(task), options))
+  wrap(node as typeof node & ShardingNode, 'singleton', (start, name, task, options) =>
+    start(name, change(task), options),
+  )
 }
 
 /** As in hearsay 0.2.0, a member that has not answered within the handoff timeout is taken to have agreed. */
@@ -146,6 +148,7 @@ export const SHARDING_BUGS: readonly PlantedBug[] = [
   {
     checker: 'stale reads are bounded',
     plan: PARTITION,
-    tamper: (node) => wrap(node as typeof node & ShardingNode, 'cache', (open, name) => open(name, { maxStaleMs: 60 * SECOND })),
+    tamper: (node) =>
+      wrap(node as typeof node & ShardingNode, 'cache', (open, name) => open(name, { maxStaleMs: 60 * SECOND })),
   },
 ]

@@ -1,5 +1,11 @@
 import { randomInt, sampleItems } from 'hearsay-common'
-import { BoundedCounter, type Gauge, type ReplicatedValue, type SharedPayload, Stock } from '../../../../packages/hearsay/src/index.ts'
+import {
+  BoundedCounter,
+  type Gauge,
+  type ReplicatedValue,
+  type SharedPayload,
+  Stock,
+} from '../../../../packages/hearsay/src/index.ts'
 import type { Fetch, History, Payload, Process, StateView, Track } from '../history.ts'
 import { pick, type Plan, randomStream, SECOND, uses } from '../plan.ts'
 import { CRDTS, openCrdt } from './crdts.ts'

@@ -1,6 +1,21 @@
 import { randomInt } from 'hearsay-common'
 import { YjsDocument } from '../../../../packages/hearsay/src/adapters/yjs/index.ts'
-import { type Crdt, type CrdtState, DdSketch, Flag, GCounter, HyperLogLog, LwwMap, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, type ReplicatedValue, TopK } from '../../../../packages/hearsay/src/index.ts'
+import {
+  type Crdt,
+  type CrdtState,
+  DdSketch,
+  Flag,
+  GCounter,
+  HyperLogLog,
+  LwwMap,
+  LwwRegister,
+  MvRegister,
+  OrMap,
+  OrSet,
+  PnCounter,
+  type ReplicatedValue,
+  TopK,
+} from '../../../../packages/hearsay/src/index.ts'
 import { pick } from '../plan.ts'
 import { type Contents, isDurable } from './ledger.ts'
 import type { Choice, Operation, Replica } from './replica.ts'

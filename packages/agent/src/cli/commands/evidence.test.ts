@@ -137,7 +137,12 @@ describe('in strict mode', () => {
   })
 
   it('the agent shares a JSON store without a warning, and hearsay store shows the writers', async () => {
-    await using writer = await createNode({ ...identity('writer'), plugins: [store()], key: await currentKey(), join: agent.node.address })
+    await using writer = await createNode({
+      ...identity('writer'),
+      plugins: [store()],
+      key: await currentKey(),
+      join: agent.node.address,
+    })
     const [theirs, ours] = [await writer.store('prices', { codec: 'json' }), await agent.store('prices')]
     await theirs.set('acme', 7)
     await waitUntil('the agent has the key', () => ours.get('acme') !== undefined)

@@ -309,11 +309,7 @@ describe('CRDTs in strict mode', () => {
 
 describe('a durable CRDT in strict mode', () => {
   /** Stops all nodes, and starts them from their folders in strict mode. */
-  async function restartStrict<S extends CrdtState<S>, Api>(
-    net: DataNetwork,
-    nodes: DataNode[],
-    type: Crdt<S, Api>,
-  ) {
+  async function restartStrict<S extends CrdtState<S>, Api>(net: DataNetwork, nodes: DataNode[], type: Crdt<S, Api>) {
     for (const node of nodes) await net.settle(node.close())
     for (const [i, node] of nodes.entries()) {
       nodes[i] = await net.restart(node, { strict: net.identity(node.name) })

@@ -4,11 +4,7 @@ import type { HealingReport, PartitionSettings } from './partition-api.ts'
 import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 /** Creates nodes n0, n1, … and waits until all have a quorum. */
-async function formed(
-  net: DataNetwork,
-  size: number,
-  settings: Partial<PartitionSettings> = {},
-): Promise<DataNode[]> {
+async function formed(net: DataNetwork, size: number, settings: Partial<PartitionSettings> = {}): Promise<DataNode[]> {
   const partition: PartitionSettings = { expected: size, policy: 'read-only-minority', ...settings }
   const nodes: DataNode[] = []
   for (let i = 0; i < size; i++)

@@ -60,9 +60,7 @@ describe('leave() with payloads', () => {
       expect(reasons(await net.settle((nodes.shift() as DataNode).leave()))).toEqual([])
       nodes.push(accept(await net.createNode({ join: (nodes[0] as DataNode).address })))
     }
-    const fetched = await net.settle(
-      Promise.all(shared.map(({ id }, i) => (nodes[2] as DataNode).fetch(id, `/${i}`))),
-    )
+    const fetched = await net.settle(Promise.all(shared.map(({ id }, i) => (nodes[2] as DataNode).fetch(id, `/${i}`))))
     expect(fetched.map(({ size }) => size)).toEqual([0, 70_000, 140_000])
   })
 

@@ -58,9 +58,7 @@ export function toQueryFilters({ nodes, tags = {} }: QueryOptions): QueryFilter[
   const byTag = Object.entries(tags).map(([tag, expression]): TagFilter => ({ kind: 'tag', tag, expression }))
   validateOption('tags', () => assertWithinStepLimit(byTag))
   for (const { tag, expression } of byTag) {
-    validateOption(`tags.${tag}: "${expression}" is not a valid RE2 expression`, () =>
-      compileExpression(expression),
-    )
+    validateOption(`tags.${tag}: "${expression}" is not a valid RE2 expression`, () => compileExpression(expression))
   }
   return nodes === undefined ? byTag : [{ kind: 'nodes', nodes: [...nodes] }, ...byTag]
 }

@@ -3,7 +3,8 @@ import { RE2JS } from 're2js'
 import { describe, expect, it } from 'vitest'
 import { compileExpression } from './re2.ts'
 
-const TOKENS = String.raw`a a b b A k s é É 😀 0 1 7 - - _ , : . ^ $ | | ( ( ) ) ) [ [ ] ] [^ * + ? *? { } {2} {0} {1,} {0,2} {2,1} {,2} {01}
+const TOKENS =
+  String.raw`a a b b A k s é É 😀 0 1 7 - - _ , : . ^ $ | | ( ( ) ) ) [ [ ] ] [^ * + ? *? { } {2} {0} {1,} {0,2} {2,1} {,2} {01}
   (?: (?i) (?i) (?i: (?-i) (?m) (?s) (?U) (?i-s: (?-) (? (?= (?P<n> (?<m> (?P< \ \. \- \] \\ \_ \n \t \a \e \é \d \D \s \S \w \W \b \B
   \A \z \Z \C \Q \E \0 \1 \12 \141 \x \x61 \x{1F600} \x{110000} \pL \PL \p{Lu} \p{^Ll} \P{^Greek} \p{Any} \p{Nope} \pX \p
   [:alpha:] [:^upper:] [:punct:] [:space:] [:nope:] [a-z] [b-a] [\d-a] [[:word:]]`.split(/\s+/)
@@ -35,7 +36,11 @@ describe('RE2 expressions', () => {
         return (text) => compiled.test(text)
       }, texts)
       if (expected !== 'invalid') valid++
-      expect([expression, texts, outcome(() => compileExpression(expression), texts)]).toEqual([expression, texts, expected])
+      expect([expression, texts, outcome(() => compileExpression(expression), texts)]).toEqual([
+        expression,
+        texts,
+        expected,
+      ])
     }
     expect(valid).toBeGreaterThan(800)
   })

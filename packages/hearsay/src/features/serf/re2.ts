@@ -142,7 +142,8 @@ class Parser {
     const anchor = this.#take(/[$^]|\\[AbBz]/y)?.[0]
     if (anchor !== undefined) return [single({ asserts: assertion(anchor, this.#flags.includes('m')) })]
     if (this.#take(/\[/y)) return [single({ consumes: this.#bracketClass() })]
-    if (this.#take(/\./y)) return [single({ consumes: this.#flags.includes('s') ? () => true : (char) => char !== '\n' })]
+    if (this.#take(/\./y))
+      return [single({ consumes: this.#flags.includes('s') ? () => true : (char) => char !== '\n' })]
     return [single({ consumes: this.#escapedClass() ?? this.#literal(this.#char()) })]
   }
 

@@ -46,7 +46,10 @@ export async function runOutage(
   const { nodes: size, phi, gossipMs, isolatedRounds, outageHours, backlog } = parameters
   const nodes = await net.createCluster(size, (i) => ({
     region: regions[regionOf(i, size)],
-    plugins: [store(), endpointState({ periodMs: gossipMs })] as [ReturnType<typeof store>, ReturnType<typeof endpointState>],
+    plugins: [store(), endpointState({ periodMs: gossipMs })] as [
+      ReturnType<typeof store>,
+      ReturnType<typeof endpointState>,
+    ],
     broadcasts: false,
     swim: isReal ? { probeIntervalMs: 2 * gossipMs, probeTimeoutMs: gossipMs } : {},
   }))

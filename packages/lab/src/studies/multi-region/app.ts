@@ -49,7 +49,10 @@ export function cachedProducts(
  * Replicates each changed product to all servers, so that a change causes no load from the database. A server that is cut
  * off serves its old copy until the partition heals.
  */
-export async function replicatedProducts(node: HearsayNode<[ReturnType<typeof store>]>, { database, onChange }: ProductOptions): Promise<Products> {
+export async function replicatedProducts(
+  node: HearsayNode<[ReturnType<typeof store>]>,
+  { database, onChange }: ProductOptions,
+): Promise<Products> {
   // The database orders the writes. Last-writer-wins would use the order in which its responses reached the servers.
   const newest = (rows: readonly Product[]): Product => rows.reduce((a, b) => (b.version > a.version ? b : a))
   const changed = await node.store<Product>('products', { codec: 'json', conflicts: { '': newest } })

@@ -55,7 +55,12 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
   #isPollScheduled = false
 
   /** @throws {OptionError} If an option is invalid. */
-  constructor(env: Env<PayloadsMessage>, tracker: PeerDiscovery, sha256: Sha256, options: Partial<TransferOptions> = {}) {
+  constructor(
+    env: Env<PayloadsMessage>,
+    tracker: PeerDiscovery,
+    sha256: Sha256,
+    options: Partial<TransferOptions> = {},
+  ) {
     this.#env = env
     this.#tracker = tracker
     this.#sha256 = sha256

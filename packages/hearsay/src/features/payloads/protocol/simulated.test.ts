@@ -123,7 +123,10 @@ class Cluster {
     const stack = new Stack(env)
     const participants = stack.add({}, (own) => new Participants(own))
     const tracker = stack.mount(RENDEZVOUS_PROTOCOL, (own) => new Rendezvous(own, `n${env.self}`, participants))
-    this.exchanges[env.self] = stack.mount(PAYLOADS_PROTOCOL, (own) => new PayloadExchange(own, tracker, sha256, this.#options))
+    this.exchanges[env.self] = stack.mount(
+      PAYLOADS_PROTOCOL,
+      (own) => new PayloadExchange(own, tracker, sha256, this.#options),
+    )
     this.disks[env.self] = stack.add({}, (own) => new Disk(own))
     for (let peer = 0; peer < this.#size; peer++) if (peer !== env.self) stack.onEvent(joined(peer))
     return stack
@@ -295,7 +298,12 @@ describe('PayloadExchange', () => {
         }
         if (received.tag !== PAYLOADS_TAGS.want || label === 'nothing') return
         for (const part of received.parts) {
-          send({ tag: PAYLOADS_TAGS.part, id: received.id, part, bytes: new Uint8Array(part === 41 ? 41 * HASH_BYTES : 9) })
+          send({
+            tag: PAYLOADS_TAGS.part,
+            id: received.id,
+            part,
+            bytes: new Uint8Array(part === 41 ? 41 * HASH_BYTES : 9),
+          })
         }
       },
     })
