@@ -9,7 +9,7 @@ import {
   type NodeWarning,
   type ReplicatedStore,
 } from 'hearsay'
-import { checkDelay, checkOptionTypes } from 'hearsay-common'
+import { checkOptions, TIMEOUT } from 'hearsay-common'
 import { DEFAULT_LEAVE_TIMEOUT_MS } from 'hearsay/internal'
 import type { AnyPlugin, StrongStore } from 'hearsay/plugins'
 import { checkAccess } from './access/agent-access.ts'
@@ -316,7 +316,7 @@ export class Agent implements AsyncDisposable {
   async leave(
     options: { readonly restart?: boolean | undefined; readonly keepServices?: boolean | undefined } = {},
   ): Promise<LeaveResult> {
-    checkOptionTypes(options, { restart: ['boolean'], keepServices: ['boolean'] })
+    checkOptions(options, { restart: 'boolean', keepServices: 'boolean' })
     if (options.restart === true && this.#leaving === undefined && this.#closing === undefined)
       this.node.catalog.announceRestart({ keepServices: options.keepServices })
     const result = await this.#leave(options.restart)
@@ -418,8 +418,7 @@ export class Agent implements AsyncDisposable {
 }
 
 function checkLeaveTimeout({ leaveTimeoutMs }: AgentOptions): void {
-  checkOptionTypes({ leaveTimeoutMs }, { leaveTimeoutMs: ['number'] })
-  checkDelay('leaveTimeoutMs', leaveTimeoutMs)
+  checkOptions({ leaveTimeoutMs }, { leaveTimeoutMs: TIMEOUT })
 }
 
 function namesByStatus(members: readonly Member[]): StatusResponse['members'] {
@@ -449,7 +448,7 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   const { dataDir, handlers = [] } = options
   handlers.forEach(checkHandler)
   checkAccess(options)
-  checkOptionTypes({ ui: options.ui }, { ui: ['boolean'] })
+  checkOptions({ ui: options.ui }, { ui: 'boolean' })
   void new Acl(options.acl) // validates the rules before a port is bound
   dnsSettings(options.dns)
   checkLeaveTimeout(options)

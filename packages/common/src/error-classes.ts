@@ -66,33 +66,13 @@ export type HearsayErrorCode =
  */
 export class HearsayError extends Error {
   readonly code: HearsayErrorCode
+  /** For `ERR_BAD_OPTION`: the option that is invalid or unknown, such as `swim.probeIntervalMs`, if it is a single one. */
+  declare readonly option?: string
 
   constructor(code: HearsayErrorCode, message: string, options?: ErrorOptions) {
     super(message, options)
     this.name = 'HearsayError'
     this.code = code
-  }
-}
-
-/**
- * Thrown when a protocol option is invalid or unknown. The message gives the option, its value and the allowed values,
- * and `code` is `'ERR_BAD_OPTION'`.
- *
- * @example
- * if (error instanceof OptionError) console.error(`check ${error.owner}.${error.option}`)
- */
-export class OptionError extends HearsayError {
-  declare readonly code: 'ERR_BAD_OPTION'
-  /** The component that the option belongs to, such as "swim", "accrual" or "PhiAccrual". */
-  readonly owner: string
-  /** The name of the option. */
-  readonly option: string
-
-  constructor(owner: string, option: string, value: unknown, expected: string, message?: string) {
-    super('ERR_BAD_OPTION', message ?? `${owner}.${option} is ${describe(value)}, but must be ${expected}`)
-    this.name = 'OptionError'
-    this.owner = owner
-    this.option = option
   }
 }
 
@@ -164,13 +144,5 @@ export class DecodeError extends Error {
   constructor(problem: string, at: number) {
     super(`${problem}, at byte ${at}`)
     this.name = 'DecodeError'
-  }
-}
-
-function describe(value: unknown): string {
-  try {
-    return String(value)
-  } catch {
-    return 'an object' // for example, one without a prototype
   }
 }

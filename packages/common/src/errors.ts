@@ -1,5 +1,4 @@
-import { HearsayError, OptionError } from './error-classes.ts'
-import { nearest } from './nearest.ts'
+import { HearsayError } from './error-classes.ts'
 
 /** @internal Like `instanceof Error`, but also true for errors from another realm, such as Node's own under Jest. */
 export function isError(value: unknown): value is Error {
@@ -12,14 +11,8 @@ export function errorMessage(thrown: unknown): string {
 }
 
 /** @internal Creates an `ERR_BAD_OPTION` error. */
-export function badOption(message: string): HearsayError {
-  return new HearsayError('ERR_BAD_OPTION', message)
-}
-
-/** Creates the error for an unknown option, suggesting the closest known name. */
-export function unknownOption(owner: string, option: string, value: unknown, known: readonly string[]): OptionError {
-  const advice = `did you mean "${nearest(option, known)}"? Valid names: ${known.join(', ')}`
-  return new OptionError(owner, option, value, 'omitted', `unknown ${owner} option "${option}"; ${advice}`)
+export function badOption(message: string, option?: string): HearsayError {
+  return Object.assign(new HearsayError('ERR_BAD_OPTION', message), option === undefined ? {} : { option })
 }
 
 /** @internal Returns the value if it is a string, and otherwise throws `ERR_BAD_OPTION`. */

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { ACCRUAL_DEFAULTS, LwwMap, type NodeOptions, PROFILES, SERF_DEFAULTS } from '../../hearsay/src/index.ts'
 import { createNode } from '../../hearsay/src/platform/create-node.ts'
-import { checkOptions } from '../../hearsay/src/platform/options.ts'
-import { DEFAULT_PLUGIN_OPTION_TYPES } from '../../hearsay/src/plugins/default-plugins.ts'
+import { checkNodeOptions } from '../../hearsay/src/platform/options.ts'
+import { DEFAULT_PLUGIN_OPTION_RULES } from '../../hearsay/src/plugins/default-plugins.ts'
 import { RETENTION_DEFAULTS } from '../../hearsay/src/features/topics/protocol/options.ts'
-import { BASE_OPTION_TYPES } from '../../hearsay/src/node/settings.ts'
+import { BASE_OPTION_RULES } from '../../hearsay/src/node/settings.ts'
 import { dataNetwork } from '../../../test/support/data-node.ts'
 
 /** Passes a value that only untyped code could pass. */
@@ -19,8 +19,8 @@ describe('an option that is undefined', () => {
   const unset = (defaults: object): object => Object.fromEntries(Object.keys(defaults).map((name) => [name, undefined]))
 
   it('selects the default, at any depth', async () => {
-    const settingsOf = (options: NodeOptions): object => checkOptions(options).plan.settings
-    const types = { ...BASE_OPTION_TYPES, ...DEFAULT_PLUGIN_OPTION_TYPES }
+    const settingsOf = (options: NodeOptions): object => checkNodeOptions(options).plan.settings
+    const types = { ...BASE_OPTION_RULES, ...DEFAULT_PLUGIN_OPTION_RULES }
     const nested = {
       swim: unset(PROFILES.lan),
       serf: unset(SERF_DEFAULTS),
@@ -37,12 +37,12 @@ describe('an option that is undefined', () => {
 
 describe('arguments from untyped code', () => {
   it.each([
-    [{ bind: '0.0.0.0:0', insecure: 'false' }, '"insecure" must be of type boolean, got string'],
-    [{ label: 5 }, '"label"'],
-    [{ tags: 'abc' }, '"tags"'],
-    [{ bind: 7946 }, '"bind"'],
-    [{ join: [undefined] }, '"join"'],
-    [{ swim: null }, 'got null'],
+    [{ bind: '0.0.0.0:0', insecure: 'false' }, 'insecure is a string, but must be a boolean'],
+    [{ label: 5 }, 'label is 5'],
+    [{ tags: 'abc' }, 'tags is a string'],
+    [{ bind: 7946 }, 'bind is 7946'],
+    [{ join: [undefined] }, 'join is an array'],
+    [{ swim: null }, 'swim is null'],
   ])('are rejected by createNode: %j', async (options, message) => {
     await expect(createNode(untyped(options))).rejects.toMatchObject(badOption(message))
   })

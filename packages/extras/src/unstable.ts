@@ -10,7 +10,6 @@ export type {
 } from './endpoint-state/protocol/events.ts'
 export { ENDPOINT_TAGS, type EndpointMessage } from './endpoint-state/protocol/messages.ts'
 export {
-  ENDPOINT_GOSSIP_DEFAULTS,
   endpointGossipOptions,
   type EndpointGossipOptions,
 } from './endpoint-state/protocol/options.ts'
@@ -29,10 +28,8 @@ export {
 } from './gossipsub/protocol/options.ts'
 export { PUBSUB_PROTOCOL } from './gossipsub/protocol/protocol.ts'
 export {
-  PEER_SCORE_DEFAULTS,
   type PeerScoreOptions,
   peerScoreOptions,
-  TOPIC_SCORE_DEFAULTS,
   type TopicScoreOptions,
   topicScoreOptions,
 } from './gossipsub/protocol/score-options.ts'
@@ -47,11 +44,11 @@ export { ANNOUNCE_DEFAULTS, type AnnounceOptions, announceOptions } from './rela
 export { type BatchCounters, BatchRelay, type BatchSetup } from './relay/protocol/batch/batch-relay.ts'
 export type { CompactForm, PrefilledItem } from './relay/protocol/batch/batch.ts'
 export { BATCH_TAGS, type BatchEvent, type BatchMessage } from './relay/protocol/batch/messages.ts'
-export { BATCH_DEFAULTS, type BatchOptions, batchOptions } from './relay/protocol/batch/options.ts'
+export { type BatchOptions, batchOptions } from './relay/protocol/batch/options.ts'
 export { RELAY_TAGS } from './relay/protocol/messages.ts'
 export { ANNOUNCE_PROTOCOL, BATCH_PROTOCOL, STEM_PROTOCOL } from './relay/protocol/protocol.ts'
 export { type Stem, STEM_TAGS } from './relay/protocol/stem/messages.ts'
-export { STEM_DEFAULTS, stemOptions, type StemOptions } from './relay/protocol/stem/options.ts'
+export { stemOptions, type StemOptions } from './relay/protocol/stem/options.ts'
 export { type StemCounters, StemRelay } from './relay/protocol/stem/stem-relay.ts'
 export { RUMOR_TAGS, type RumorFeedback, type RumorMessage } from './rumor/protocol/messages.ts'
 export {

@@ -7,7 +7,6 @@ export {
   HearsayError,
   type HearsayErrorCode,
   type NodeWarning,
-  OptionError,
   type Overrides,
 } from 'hearsay-common'
 export { PLAIN_SWIM, PROFILES, type ProfileName, type SwimOptions } from './membership/swim/options.ts'

@@ -18,7 +18,6 @@ export { Heartbeats, type MemberSource, type PeerSource } from './membership/det
 export { type Heartbeat, HEARTBEAT_TAGS } from './membership/detection/phi/heartbeats/messages.ts'
 export {
   type AdaptiveLevel,
-  HEARTBEAT_DEFAULTS,
   heartbeatOptions,
   type HeartbeatOptions,
   type Level,
@@ -27,10 +26,8 @@ export { HEARTBEAT_PROTOCOL } from './membership/detection/phi/heartbeats/protoc
 export { PayloadExchange, type TransferCounters } from './features/payloads/protocol/payload-exchange.ts'
 export type { PayloadDoneEvent, PayloadsEvent, PayloadFoundEvent } from './features/payloads/protocol/events.ts'
 export { PAYLOADS_TAGS, type PayloadsMessage } from './features/payloads/protocol/messages.ts'
-export { TRANSFER_DEFAULTS, transferOptions, type TransferOptions } from './features/payloads/protocol/options.ts'
+export {  transferOptions, type TransferOptions } from './features/payloads/protocol/options.ts'
 export { PAYLOADS_PROTOCOL } from './features/payloads/protocol/protocol.ts'
-export type { GossipChannel } from './replication/overlay/protocol/plumtree/checked-channel.ts'
-export { checkedChannel } from './replication/overlay/protocol/plumtree/checked-channel.ts'
 export type { ResumedEvent } from './features/topics/protocol/flow-control/events.ts'
 export { TopicFlowControl } from './features/topics/protocol/flow-control/flow-control.ts'
 export { FLOW_TAGS, type Pause } from './features/topics/protocol/flow-control/messages.ts'
@@ -38,7 +35,6 @@ export { FLOW_PROTOCOL } from './features/topics/protocol/flow-control/protocol.
 export { MessageHistory } from 'hearsay-common'
 export { PLUMTREE_TAGS, type PlumtreeMessage } from './replication/overlay/protocol/plumtree/messages.ts'
 export {
-  PLUMTREE_DEFAULTS,
   plumtreeOptions,
   type PlumtreeOptions,
 } from './replication/overlay/protocol/plumtree/options.ts'
@@ -128,7 +124,6 @@ export type { Contacts } from './replication/overlay/protocol/contacts.ts'
 export { HyParView, type HyParViewViews } from './replication/overlay/protocol/hyparview/hyparview.ts'
 export { HYPARVIEW_TAGS, type HyParViewMessage } from './replication/overlay/protocol/hyparview/messages.ts'
 export {
-  HYPARVIEW_DEFAULTS,
   hyParViewOptions,
   type HyParViewOptions,
 } from './replication/overlay/protocol/hyparview/options.ts'
@@ -136,7 +131,6 @@ export { HYPARVIEW_PROTOCOL } from './replication/overlay/protocol/hyparview/pro
 export { Participants, type ParticipantsOptions } from './replication/overlay/protocol/participants.ts'
 export { RENDEZVOUS_TAGS, type RendezvousMessage } from './replication/rendezvous/protocol/messages.ts'
 export {
-  RENDEZVOUS_DEFAULTS,
   rendezvousOptions,
   type RendezvousOptions,
 } from './replication/rendezvous/protocol/options.ts'
@@ -148,7 +142,6 @@ export type { AggregatedEvent } from './features/aggregate/protocol/aggregates.t
 export { Aggregation, type QuantitySource } from './features/aggregate/protocol/aggregation.ts'
 export { AGGREGATION_TAGS, type AggregationMessage } from './features/aggregate/protocol/messages.ts'
 export {
-  AGGREGATION_DEFAULTS,
   aggregationOptions,
   type AggregationOptions,
 } from './features/aggregate/protocol/options.ts'

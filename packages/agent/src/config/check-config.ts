@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { checkIdentity, checkOptions, validateStoreOptions } from 'hearsay/internal'
+import { checkIdentity, checkNodeOptions, validateStoreOptions } from 'hearsay/internal'
 import { checkAccess } from '../access/agent-access.ts'
 import { dnsSettings } from '../dns/dns-options.ts'
 import { checkFederation } from '../federation/wan-node.ts'
@@ -39,7 +39,7 @@ export function checkConfig(settings: SettingsMap, origin: string): CheckedConfi
 function checkAgent(options: AgentOptions): void {
   const { stores = {}, partition } = options
   checkFederation(options)
-  checkIdentity(checkOptions(toNodeOptions(options)).plan.settings)
+  checkIdentity(checkNodeOptions(toNodeOptions(options)).plan.settings)
   checkAccess(options)
   dnsSettings(options.dns)
   checkServiceOptions(options)

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { HearsayError } from 'hearsay'
-import { checkOptionTypes } from 'hearsay-common'
+import { checkOptions } from 'hearsay-common'
 import { type AclResource, ConsulError, type ConsulRequest, type Permissions } from './route.ts'
 
 /** The permissions of an agent's token: everything, or only what the dashboard reads. */
@@ -128,9 +128,8 @@ export class Acl {
 
   /** @throws HearsayError ERR_BAD_OPTION */
   constructor(options: AclOptions = {}) {
-    const list = ['array'] as const
-    const types = { anonymous: list, anonymousRemote: list, hosts: list }
-    checkOptionTypes(options, { tokens: ['object'], openLoopback: ['boolean'], ...types })
+    const lists = { anonymous: 'array', anonymousRemote: 'array', hosts: 'array' } as const
+    checkOptions(options, { tokens: 'object', openLoopback: 'boolean', ...lists })
     const { tokens = {}, anonymous = ['service::read', 'node::read'], anonymousRemote = [], hosts = [] } = options
     const grant = (rules: readonly string[], name?: string): ByOrigin => ({
       loopback: new RulePermissions([...rules, ...anonymous, ...anonymousRemote], name),
@@ -141,7 +140,7 @@ export class Acl {
     this.#anonymous = grant([])
     this.#isLoopbackOpen = options.openLoopback === true
     for (const [name, token] of Object.entries(tokens)) {
-      checkOptionTypes(token, { secret: ['string'], secretSha256: ['string'], rules: list })
+      checkOptions(token, { secret: 'string', secretSha256: 'string', rules: 'array' })
       if (token.rules === undefined) throw badAcl(`the token "${name}" needs "rules"`)
       const hash = secretHash(name, token)
       if (this.#tokens.has(hash)) throw badAcl(`the token "${name}" has the same secret as another token`)

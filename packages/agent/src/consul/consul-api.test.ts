@@ -228,7 +228,7 @@ describe('access to the Consul-compatible API', () => {
 
   it.each([
     [{ anonymous: ['service:read'] }, /the rule "service:read" must be/],
-    [{ anonymous: 'node::read' }, /"anonymous" must be of type array/],
+    [{ anonymous: 'node::read' }, /anonymous is a string, but must be an array/],
     [{ token: {} }, /did you mean "tokens"/],
     [{ tokens: { a: { secret: 'short', rules: [] } } }, /needs either "secret"/],
     [{ tokens: { a: { secret: SECRET } } }, /needs "rules"/],

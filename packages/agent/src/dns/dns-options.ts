@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { checkOptionTypes } from 'hearsay-common'
+import { checkOptions } from 'hearsay-common'
 import { DEFAULT_DNS_ADDRESS } from '../default-address.ts'
 import { checkListenAddress } from '../listen-address.ts'
 import { isHostName } from './records.ts'
@@ -40,16 +40,16 @@ const MAX_INTEGER = 0x7fffffff
 
 /** Validates the agent's `dns` option. @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_BAD_ADDRESS`. */
 export function dnsSettings(dns: string | false | DnsOptions = false): DnsSettings {
-  if (dns !== false) checkOptionTypes({ dns }, { dns: ['string', 'object'] })
+  if (dns !== false) checkOptions({ dns }, { dns: ['string', 'object'] })
   const options = typeof dns === 'object' ? dns : { address: dns }
-  checkOptionTypes<DnsOptions>(options, {
+  checkOptions<DnsOptions>(options, {
     address: options.address === false ? ['boolean'] : ['string'],
-    domain: ['string'],
-    serviceTtlSeconds: ['object'],
-    nodeTtlSeconds: ['number'],
-    negativeTtlSeconds: ['number'],
-    onlyPassing: ['boolean'],
-    rateLimit: ['number'],
+    domain: 'string',
+    serviceTtlSeconds: 'object',
+    nodeTtlSeconds: 'number',
+    negativeTtlSeconds: 'number',
+    onlyPassing: 'boolean',
+    rateLimit: 'number',
   })
   const { address = DEFAULT_DNS_ADDRESS, serviceTtlSeconds = {}, onlyPassing = false } = options
   const { nodeTtlSeconds = 0, negativeTtlSeconds = 0, rateLimit = 1000 } = options

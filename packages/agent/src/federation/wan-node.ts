@@ -1,8 +1,8 @@
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { createNode, HearsayError, type HearsayNode, type Logger, type NodeOptions } from 'hearsay'
-import { checkOptionTypes } from 'hearsay-common'
-import { checkOptions } from 'hearsay/internal'
+import { checkOptions } from 'hearsay-common'
+import { checkNodeOptions } from 'hearsay/internal'
 import { catalog, federation } from 'hearsay/plugins'
 
 /** The node that a gateway runs in the WAN pool. An address without a port gets 8302. */
@@ -34,8 +34,8 @@ export interface FederationSettings extends Pick<NodeOptions, 'name' | 'signal'>
 /** Validates the options without binding a port. @throws {HearsayError} */
 export function checkFederation(settings: FederationSettings): void {
   const { wan, federation: options = {}, datacenter } = settings
-  checkOptionTypes({ wan, federation: options }, { wan: ['object'], federation: ['object'] })
-  checkOptionTypes(options, { expireAfterMs: ['number'], dnsFailover: ['number', 'array'] })
+  checkOptions({ wan, federation: options }, { wan: 'object', federation: 'object' })
+  checkOptions(options, { expireAfterMs: 'number', dnsFailover: ['number', 'array'] })
   const { expireAfterMs, dnsFailover = 0 } = options
   federation({ expireAfterMs })
   for (const name of [datacenter, ...(typeof dnsFailover === 'number' ? [] : dnsFailover)])
@@ -47,7 +47,7 @@ export function checkFederation(settings: FederationSettings): void {
     )
   if (wan === undefined) return
   try {
-    checkOptions(wanNodeOptions(wan, settings))
+    checkNodeOptions(wanNodeOptions(wan, settings))
   } catch (error) {
     throw inWanPool(error)
   }
@@ -75,12 +75,12 @@ export async function startWanNode(
 
 function wanNodeOptions(wan: WanOptions, settings: FederationSettings): NodeOptions {
   const types = {
-    bind: ['string'],
-    advertise: ['string'],
+    bind: 'string',
+    advertise: 'string',
     join: ['string', 'array'],
     key: ['string', 'array', 'object'],
   } as const
-  checkOptionTypes(wan, types)
+  checkOptions(wan, types)
   if (!wan.bind) throw new HearsayError('ERR_BAD_OPTION', 'a gateway needs an address: set wanBind (wan.bind)')
   const { datacenter = 'dc1', dataDir, insecureGossip, signal } = settings
   const bind = withPort(wan.bind)

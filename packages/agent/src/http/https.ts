@@ -3,7 +3,7 @@ import type { IncomingMessage, Server, ServerOptions } from 'node:http'
 import type { Socket } from 'node:net'
 import { type SecureContextOptions, TLSSocket } from 'node:tls'
 import { HearsayError, type Logger } from 'hearsay'
-import { checkOptionTypes } from 'hearsay-common'
+import { checkOptions } from 'hearsay-common'
 import { type Credentials, readAuthorities, readCredentials, WatchedFiles } from 'hearsay-common/node'
 
 /** The paths of the PEM files for HTTPS. They are loaded again when they are replaced, and by `agent.reload()`. */
@@ -29,10 +29,10 @@ export function checkHttps({
   httpsTls?: HttpsFiles | undefined
 }): void {
   if (https === undefined && httpsTls === undefined) return
-  checkOptionTypes({ https, httpsTls }, { https: ['string'], httpsTls: ['object'] })
+  checkOptions({ https, httpsTls }, { https: 'string', httpsTls: 'object' })
   if (https === undefined || httpsTls?.cert === undefined || httpsTls.key === undefined)
     throw new HearsayError('ERR_BAD_OPTION', 'HTTPS needs an address in "https", and "cert" and "key" in "httpsTls"')
-  checkOptionTypes(httpsTls, { cert: ['string'], key: ['string'], clientCa: ['string'] })
+  checkOptions(httpsTls, { cert: 'string', key: 'string', clientCa: 'string' })
   readFiles(httpsTls)
 }
 

@@ -325,7 +325,7 @@ describe.concurrent('agents in Kubernetes', () => {
   it.for<[unknown, RegExp]>([
     [{}, /set export or import/],
     [{ exprot: true }, /did you mean "export"/],
-    [{ import: 'yes' }, /must be of type boolean/],
+    [{ import: 'yes' }, /must be a boolean/],
     [{ import: true, namespace: 'A/b' }, /not the name of a namespace/],
     [{ import: true, expireAfterMs: 5 }, /at least 1000/],
     [{ import: true, kubeconfig: '/no/such/file' }, /kubernetes.kubeconfig.*ENOENT/],

@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { checkDelay, checkOptionTypes } from 'hearsay-common'
+import { checkOptions, TIMEOUT, withDefaults } from 'hearsay-common'
 import { DNS_LABEL } from './objects.ts'
 
 /** Options for the agent's `kubernetes` option. All agents of one Kubernetes cluster need the same values. */
@@ -30,16 +30,14 @@ export const KUBERNETES_DEFAULTS: KubernetesSettings = {
 
 /** Validates the options and fills in the defaults. @throws {HearsayError} `ERR_BAD_OPTION` */
 export function checkKubernetes(options: KubernetesOptions): KubernetesSettings {
-  checkOptionTypes(options, {
-    export: ['boolean'],
-    import: ['boolean'],
-    kubeconfig: ['string'],
-    namespace: ['string'],
-    expireAfterMs: ['number'],
+  checkOptions(options, {
+    export: 'boolean',
+    import: 'boolean',
+    kubeconfig: 'string',
+    namespace: 'string',
+    expireAfterMs: TIMEOUT,
   })
-  const given = Object.entries(options).filter(([, value]) => value !== undefined)
-  const settings = { ...KUBERNETES_DEFAULTS, ...Object.fromEntries(given) }
-  checkDelay('kubernetes.expireAfterMs', settings.expireAfterMs)
+  const settings = withDefaults(KUBERNETES_DEFAULTS, options)
   if (settings.expireAfterMs < 1000)
     throw invalid(`expireAfterMs is ${settings.expireAfterMs}, but must be at least 1000`)
   if (!DNS_LABEL.test(settings.namespace)) throw invalid(`"${settings.namespace}" is not the name of a namespace`)

@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { checkOptionTypes } from 'hearsay-common'
+import { checkOptions } from 'hearsay-common'
 import type { HealthStatus } from 'hearsay/plugins'
 import type { CheckDefinition, LocalCheck, LocalService, ServiceDefinition, ServiceOptions } from './api.ts'
 import { maintenanceCheck, reject, toCheck, toDefinitions, toService, uniqueIds } from './definitions.ts'
@@ -89,7 +89,7 @@ export class AgentServices {
    * await agent.services.register({ name: 'worker', checks: [{ ttlMs: 30_000 }] })
    */
   async register(definition: ServiceDefinition, options: { readonly keepChecks?: boolean } = {}): Promise<void> {
-    checkOptionTypes(options, { keepChecks: ['boolean'] })
+    checkOptions(options, { keepChecks: 'boolean' })
     const { service, checks } = toService(definition)
     uniqueIds(checks, 'checks')
     const old = options.keepChecks ? [] : this.checks(service.id).filter(({ type }) => type !== 'maintenance')
@@ -104,7 +104,7 @@ export class AgentServices {
    * await agent.services.deregister('web')
    */
   async deregister(id: string): Promise<boolean> {
-    checkOptionTypes({ id }, { id: ['string'] })
+    checkOptions({ id }, { id: 'string' })
     const exists = this.get(id) !== undefined
     await this.#apply({ removedServices: exists ? [id] : [] })
     return exists
@@ -131,7 +131,7 @@ export class AgentServices {
    * await agent.services.deregisterCheck('ssh')
    */
   async deregisterCheck(id: string): Promise<boolean> {
-    checkOptionTypes({ id }, { id: ['string'] })
+    checkOptions({ id }, { id: 'string' })
     const exists = this.check(id) !== undefined
     await this.#apply({ removedChecks: exists ? [id] : [] })
     return exists
@@ -146,7 +146,7 @@ export class AgentServices {
    */
   async updateCheck(id: string, status: HealthStatus, output = ''): Promise<void> {
     this.#assertOpen()
-    checkOptionTypes({ id, output }, { id: ['string'], output: ['string'] })
+    checkOptions({ id, output }, { id: 'string', output: 'string' })
     if (!['passing', 'warning', 'critical'].includes(status)) reject(`Invalid check status: '${status}'`)
     const check = this.#registry.check(id)
     if (check?.definition.type !== 'ttl')
@@ -168,7 +168,7 @@ export class AgentServices {
     options: { readonly serviceId?: string | undefined; readonly reason?: string | undefined } = {},
   ): Promise<void> {
     if (typeof isEnabled !== 'boolean') reject('the first argument of setMaintenance() must be true or false')
-    checkOptionTypes(options, { serviceId: ['string'], reason: ['string'] })
+    checkOptions(options, { serviceId: 'string', reason: 'string' })
     if (options.serviceId !== undefined) this.#assertService(options.serviceId)
     const check = maintenanceCheck(options.serviceId ?? '', truncate(options.reason ?? '', MAX_OUTPUT_BYTES))
     const { id } = check

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { type EtcdOptions, etcdStore, HearsayError } from 'hearsay'
-import { checkOptionTypes } from 'hearsay-common'
+import { checkOptions } from 'hearsay-common'
 import { type AnyPlugin, embeddedStore, type Plugin } from 'hearsay/plugins'
 
 /** Cannot collide with a replicated store, because their directories never start with a dot. */
@@ -23,7 +23,7 @@ export function strongStorePlugins(agent: {
 }): AnyPlugin[] {
   const { strongStore: options, dataDir, datacenter = 'dc1' } = agent
   if (options === undefined) return []
-  checkOptionTypes<{ embedded?: string; etcd?: EtcdOptions }>(options, { embedded: ['string'], etcd: ['object'] })
+  checkOptions<{ embedded?: string; etcd?: EtcdOptions }>(options, { embedded: 'string', etcd: 'object' })
   if (Object.keys(options).length !== 1)
     throw new HearsayError('ERR_BAD_OPTION', 'strongStore must be either { embedded: NODE } or { etcd: { endpoints } }')
   if ('embedded' in options)

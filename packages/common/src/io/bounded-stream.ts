@@ -1,6 +1,5 @@
 import { Fifo } from '../fifo.ts'
-import type { OptionTypes } from '../option-types.ts'
-import { badOption } from '../errors.ts'
+import { numbers, type Rules, SIGNAL } from '../options.ts'
 
 /** Options for an async iterator with a bounded buffer. */
 export interface BoundedStreamOptions {
@@ -24,7 +23,6 @@ export class BoundedStream<T> implements AsyncIterableIterator<T> {
 
   constructor(options: BoundedStreamOptions, onEnd: (stream: BoundedStream<T>) => void) {
     this.limit = options.limit ?? DEFAULT_LIMIT
-    if (!(this.limit >= 1)) throw badOption(`limit is ${this.limit}, but must be at least 1`)
     this.#onEnd = onEnd
     this.#signal = options.signal
     if (options.signal?.aborted === true) this.#isEnded = true
@@ -96,5 +94,5 @@ export class BoundedStream<T> implements AsyncIterableIterator<T> {
   protected onDropped(_oldest: T, _newest: T): void {}
 }
 
-/** The types of {@link BoundedStreamOptions}. */
-export const STREAM_OPTION_TYPES: OptionTypes<BoundedStreamOptions> = { signal: ['object'], limit: ['number'] }
+/** The rules for {@link BoundedStreamOptions}. */
+export const STREAM_OPTION_RULES: Rules<BoundedStreamOptions> = { signal: SIGNAL, limit: numbers(1) }

@@ -1,11 +1,13 @@
 import type { Finding } from 'hearsay'
 import {
   badOption,
-  checkDelay,
-  checkOptionTypes,
+  checkOptions,
   checkString,
   HearsayError,
-  resolveNumericOptions,
+  integers,
+  numbers,
+  resolveOptions,
+  WAIT_RULES,
 } from 'hearsay-common'
 import { Waiters } from 'hearsay-common/io'
 import type { PeerId } from 'hearsay/core'
@@ -16,12 +18,6 @@ import { betterReading, type ClockReading, errorAt } from './reading.ts'
 
 export type { ClockOptions }
 
-const DEFAULTS: ClockOptions = { intervalMs: 1000, references: 15, minMembers: 1 }
-const LIMITS = {
-  intervalMs: { min: 10, max: 3_600_000 },
-  references: { min: 1, max: MAX_REFERENCES, integer: true },
-  minMembers: { min: 1, max: 1_000_000, integer: true },
-}
 /** The largest backward correction for which the cluster time stands still, and the largest offset without a finding. */
 const TOLERANCE_MS = 1000
 const DEFAULT_TIMEOUT_MS = 30_000
@@ -62,14 +58,18 @@ export interface ClockApi {
  * Adds `node.clock`: a common time for the members that have this plugin, and the offsets between their wall clocks. It
  * uses NTP's exchange (RFC 5905), and never sets the machine's clock.
  *
- * @throws {OptionError} If an option is invalid.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  * @example
  * const node = await createNode({ plugins: [clock()] })
  * await node.clock.ready()
  * await node.clock.waitUntil(node.clock.now() + 100)
  */
 export function clock(options: Partial<ClockOptions> = {}): Plugin<ClockApi> {
-  const settings = resolveNumericOptions('clock', DEFAULTS, LIMITS, options)
+  const settings = resolveOptions<ClockOptions>('clock', options, {
+    intervalMs: [1000, numbers(10, 3_600_000)],
+    references: [15, integers(1, MAX_REFERENCES)],
+    minMembers: [1, integers(1, 1_000_000)],
+  })
   return {
     name: 'clock',
     setup(context) {
@@ -225,8 +225,7 @@ export class ClusterClock {
 }
 
 function checkWait(options: ClockWaitOptions): ClockWaitOptions & { readonly timeoutMs: number } {
-  checkOptionTypes(options, { timeoutMs: ['number'], signal: ['object'] })
-  checkDelay('timeoutMs', options.timeoutMs)
+  checkOptions(options, WAIT_RULES)
   return { signal: options.signal, timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS }
 }
 

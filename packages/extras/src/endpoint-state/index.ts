@@ -1,12 +1,14 @@
 import { EventEmitter } from 'events'
 import {
-  checkAtMost,
   checkedPayload,
-  checkNames,
+  checkOptions,
   checkString,
   checkText,
+  COUNT,
+  DURATION,
   HearsayError,
-  OptionError,
+  integers,
+  invalidOption,
   sameBytes,
 } from 'hearsay-common'
 import { type BoundedStreamOptions, safely } from 'hearsay-common/io'
@@ -87,21 +89,21 @@ const MAX_STATE_BYTES = 1_572_864
  * Adds `node.endpointState`: each member publishes versioned key-value pairs about itself, and every other member with
  * this plugin keeps a copy, as with Cassandra's application state.
  *
- * @throws {OptionError} If an option is invalid.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  * @example
  * const node = await createNode({ plugins: [endpointState()] })
  * node.endpointState.on('change', ({ member, key }) => console.log(`${member} changed ${key}`))
  * node.endpointState.set('load', '0.7')
  */
 export function endpointState(options: EndpointStateOptions = {}): Plugin<EndpointStateApi, never, EndpointStateStats> {
-  checkNames('endpointState', options, ['periodMs', 'maxEndpoints', 'maxValues', 'maxValueBytes'])
+  const maxEndpoints = integers(1, ENDPOINT_WIRE_LIMITS.maxEndpoints)
+  const maxValues = integers(1, ENDPOINT_WIRE_LIMITS.maxValues)
+  checkOptions(options, { periodMs: DURATION, maxEndpoints, maxValues, maxValueBytes: COUNT }, 'endpointState')
   const settings = endpointGossipOptions(options)
-  const { maxEndpoints, maxValues } = ENDPOINT_WIRE_LIMITS
-  checkAtMost('endpointState', settings, { maxEndpoints, maxValues })
   const maxValueBytes = Math.floor(MAX_STATE_BYTES / settings.maxValues)
   if (settings.maxValueBytes > maxValueBytes) {
     const expected = `at most ${maxValueBytes} when maxValues is ${settings.maxValues}`
-    throw new OptionError('endpointState', 'maxValueBytes', settings.maxValueBytes, expected)
+    throw invalidOption('endpointState.maxValueBytes', settings.maxValueBytes, expected)
   }
   return {
     name: 'endpointState',

@@ -32,7 +32,7 @@ export interface GossipsubApi {
  * Adds `node.gossipsub`: pub/sub with validation and peer scoring (GossipSub v1.2; Vyzovitis et al., 2020) among the
  * members that have this plugin. Only the subscribers of a topic carry its messages.
  *
- * @throws {OptionError} If an option is invalid.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  * @example
  * const node = await createNode({ plugins: [gossipsub()] })
  * const prices = node.gossipsub.subscribe('prices', {

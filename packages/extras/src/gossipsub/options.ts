@@ -1,5 +1,5 @@
 import type { Member } from 'hearsay'
-import { checkAtMost, checkNames, checkTypes, resolveNumericOptions } from 'hearsay-common'
+import { checkOptions, checkValue, integers, numbers, type Rules, typesOf } from 'hearsay-common'
 import { GOSSIPSUB_DEFAULTS, type GossipSubModes, type GossipSubOptions, gossipSubOptions } from './protocol/options.ts'
 import { PUBSUB_WIRE_LIMITS } from './protocol/protocol.ts'
 import {
@@ -54,20 +54,13 @@ const TOPIC_SCORE: Partial<TopicScoreOptions> = {
   invalidDecay: 0.99,
 }
 
-/** @throws {OptionError} If an option is invalid. */
+/** @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid. */
 export function gossipsubSettings(options: GossipsubPluginOptions): GossipsubSettings {
-  const names = ['floodPublish', 'lazyMesh', 'validationTimeoutMs', 'score', 'topicScores', 'memberScore']
-  checkNames('gossipsub', options, [...Object.keys(GOSSIPSUB_DEFAULTS), ...names])
+  checkOptions(options, RULES, 'gossipsub')
   const { floodPublish = true, lazyMesh = false, validationTimeoutMs = 5000, ...rest } = options
-  const { score, topicScores = {}, memberScore, refreshTicks = 60, ...overrides } = rest
-  checkTypes('gossipsub', 'boolean', { floodPublish, lazyMesh })
-  checkTypes('gossipsub', 'object', { score, topicScores })
-  checkTypes('gossipsub.topicScores', 'object', topicScores)
-  checkTypes('gossipsub', 'function', { memberScore })
-  const timeout = { validationTimeoutMs }
-  resolveNumericOptions('gossipsub', timeout, { validationTimeoutMs: { min: 1, max: 60_000 } }, timeout)
+  const { score, topicScores = {}, memberScore: _memberScore, refreshTicks = 60, ...overrides } = rest
+  for (const [topic, own] of Object.entries(topicScores)) checkValue(`gossipsub.topicScores.${topic}`, own, 'object')
   const checked = gossipSubOptions({ ...overrides, refreshTicks })
-  checkAtMost('gossipsub', checked, PUBSUB_WIRE_LIMITS)
   const fallback = topicScoreOptions(TOPIC_SCORE)
   const byTopic = new Map(
     Object.entries(topicScores).map(([topic, own]) => [topic, topicScoreOptions({ ...TOPIC_SCORE, ...own })]),
@@ -78,4 +71,15 @@ export function gossipsubSettings(options: GossipsubPluginOptions): GossipsubSet
     validationTimeoutMs,
     topicScoreOf: (topic) => byTopic.get(topic) ?? fallback,
   }
+}
+
+const RULES: Rules<GossipsubPluginOptions> = {
+  ...typesOf(GOSSIPSUB_DEFAULTS),
+  ...Object.fromEntries(Object.entries(PUBSUB_WIRE_LIMITS).map(([name, max]) => [name, integers(0, max)])),
+  floodPublish: 'boolean',
+  lazyMesh: 'boolean',
+  validationTimeoutMs: numbers(1, 60_000),
+  score: 'object',
+  topicScores: 'object',
+  memberScore: 'function',
 }

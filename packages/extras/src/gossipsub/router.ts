@@ -1,11 +1,11 @@
 import {
   checkedPayload,
-  checkOptionTypes,
-  checkSignalOption,
+  checkOptions,
   checkString,
   checkText,
   decodeUtf8,
   HearsayError,
+  SIGNAL,
   toHex,
 } from 'hearsay-common'
 import type { PeerId, TopicMessageEvent } from 'hearsay/core'
@@ -80,7 +80,7 @@ export class Gossipsub {
     const [context, { layer }] = [this.#context, this.#mounted]
     const { maxTopicLength, maxTopicsPerPeer } = this.#settings.layer.options
     checkText('topic', topic, maxTopicLength)
-    checkOptionTypes(options, { validate: ['function'], signal: ['object'] })
+    checkOptions(options, { validate: 'function', signal: SIGNAL })
     assertCanSend(context, options.signal)
     if (this.#subscriptions.has(topic))
       throw new HearsayError('ERR_BUSY', `already subscribed to "${topic}": use that subscription, or close it first`)
@@ -107,7 +107,7 @@ export class Gossipsub {
    * const { sentTo } = await node.gossipsub.publish('prices', '42.5')
    */
   async publish(topic: string, payload: string | Uint8Array, options: SendOptions = {}): Promise<GossipsubReceipt> {
-    const { signal } = checkSignalOption(options)
+    const { signal } = checkOptions(options, { signal: SIGNAL })
     const { maxTopicLength, maxMessageBytes } = this.#settings.layer.options
     checkText('topic', topic, maxTopicLength)
     const bytes = checkedPayload(payload, maxMessageBytes, 'gossipsub.maxMessageBytes')

@@ -1,12 +1,12 @@
 import {
-  badOption,
-  checkNames,
+  checkName,
   checkNoOptions,
-  checkOptionTypes,
-  checkString,
-  type OptionTypes,
-  resolveNumericOptions,
-  utf8Length,
+  checkOptions,
+  integers,
+  type OptionTable,
+  resolveOptions,
+  type Rules,
+  typesOf,
 } from 'hearsay-common'
 import { type Plugin, STORE_DEFAULTS } from 'hearsay/plugin-api'
 import { store } from 'hearsay/plugins'
@@ -25,37 +25,26 @@ export interface MailboxApi {
    *
    * @param name - 1 to 100 bytes of UTF-8.
    * @throws {HearsayError} As `node.store()`.
-   * @throws {OptionError} If a numeric option is out of range.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if a numeric option is out of range.
    */
   mailbox(name: string, options?: MailboxOptions): Promise<Mailbox>
 }
 
 const DAY_MS = 86_400_000
 const MAX_MESSAGE_BYTES = 1_048_576
-const DEFAULTS: MailboxSettings = {
-  replicas: 2,
-  ttlMs: 7 * DAY_MS,
-  dedupeMs: DAY_MS,
-  maxMessageBytes: 65_536,
-  maxMessages: 10_000,
+const SETTINGS: OptionTable<MailboxSettings> = {
+  replicas: [2, integers(1, 64)],
+  ttlMs: [7 * DAY_MS, integers(1, 3650 * DAY_MS)],
+  dedupeMs: [DAY_MS, integers(1, 3650 * DAY_MS)],
+  maxMessageBytes: [65_536, integers(0, MAX_MESSAGE_BYTES)],
+  maxMessages: [10_000, integers(1, 1_000_000)],
 }
-const LIMITS = {
-  replicas: { min: 1, max: 64, integer: true },
-  ttlMs: { min: 1, max: 3650 * DAY_MS, integer: true },
-  dedupeMs: { min: 1, max: 3650 * DAY_MS, integer: true },
-  maxMessageBytes: { min: 0, max: MAX_MESSAGE_BYTES, integer: true },
-  maxMessages: { min: 1, max: 1_000_000, integer: true },
-}
-const OPTION_TYPES: OptionTypes<MailboxOptions> = {
+const RULES: Rules<MailboxOptions> = {
+  ...typesOf(resolveOptions<MailboxSettings>('mailbox', {}, SETTINGS)),
   durable: ['string', 'object'],
-  replicas: ['number'],
-  ttlMs: ['number'],
-  dedupeMs: ['number'],
-  maxMessageBytes: ['number'],
-  maxMessages: ['number'],
-  store: ['object'],
+  store: 'object',
 }
-const STORE_SETTINGS = Object.keys(STORE_DEFAULTS).filter((setting) => setting !== 'maxValueBytes')
+const { maxValueBytes: _maxValueBytes, ...STORE_RULES } = typesOf(STORE_DEFAULTS)
 
 /**
  * Store-and-forward messaging for recipients that are often offline. Messages are replicated, deduplicated by id, and kept
@@ -76,12 +65,10 @@ export function mailbox(...none: []): Plugin<MailboxApi> {
       context.diagnose(() => [...mailboxes].flatMap((open) => Mailbox.findingsOf(open)))
       return {
         async mailbox(name, options = {}) {
-          const length = utf8Length(checkString('a mailbox name', name))
-          if (length < 1 || length > 100) throw badOption(`mailbox name is ${length} bytes, but must be 1 to 100`)
-          checkOptionTypes(options, OPTION_TYPES)
-          const { durable, store: storeSettings = {}, ...numbers } = options
-          checkNames('store', storeSettings, STORE_SETTINGS)
-          const settings = resolveNumericOptions('mailbox', DEFAULTS, LIMITS, numbers)
+          checkName('mailbox', name, 100)
+          const { durable, store: storeSettings = {}, ...rest } = checkOptions(options, RULES)
+          checkOptions(storeSettings, STORE_RULES, 'store')
+          const settings = resolveOptions<MailboxSettings>('mailbox', rest, SETTINGS)
           const records = await stores.store(`mailbox:${name}`, {
             ...storeSettings,
             durable,

@@ -4,11 +4,14 @@ import {
   badOption,
   checkedPayload,
   checkName,
-  checkOptionTypes,
-  checkSignalOption,
+  checkOptions,
   HearsayError,
+  integers,
+  positiveNumbers,
+  SIGNAL,
   type Steps,
   toHex,
+  WAIT_RULES,
 } from 'hearsay-common'
 import { type Context, decodeText, type ReplicatedStore, runInTurns, validateAckOptions } from 'hearsay/plugin-api'
 import type {
@@ -115,19 +118,9 @@ export class Mailbox implements AsyncDisposable {
    * await mail.send('bob', 'hello', { id: 'alice/1', ttlMs: 3_600_000 })
    */
   async send(to: string, payload: string | Uint8Array, options: MailboxSendOptions = {}): Promise<MailboxSendResult> {
-    const number = ['number'] as const
-    checkOptionTypes(options, {
-      id: ['string'],
-      ttlMs: number,
-      replicas: number,
-      timeoutMs: number,
-      signal: ['object'],
-    })
     const { ttlMs: maxTtlMs, maxMessageBytes, maxMessages } = this.#settings
+    checkOptions(options, { ...WAIT_RULES, id: 'string', ttlMs: positiveNumbers(maxTtlMs), replicas: integers(1) })
     const { id = toHex(this.#context.host.crypto.randomBytes(16)), ttlMs = maxTtlMs, ...writeOptions } = options
-    validateAckOptions(writeOptions)
-    if (!(ttlMs > 0 && ttlMs <= maxTtlMs))
-      throw badOption(`ttlMs is ${ttlMs}, but must be above 0 and at most the mailbox's ttlMs of ${maxTtlMs}`)
     const key = keyOf(to, id)
     const bytes = checkedPayload(payload, maxMessageBytes, 'maxMessageBytes')
     const known = this.#read(key)
@@ -356,7 +349,7 @@ export class Mailbox implements AsyncDisposable {
   }
 
   #stream<T>(options: Abortable, scan: () => Iterator<T>, listen: (wake: () => void) => () => void): MessageStream<T> {
-    const { signal } = checkSignalOption(options)
+    const { signal } = checkOptions(options, { signal: SIGNAL })
     const subscribe: MessageSource<T>['subscribe'] = (wake, end) => {
       const stop = listen(wake)
       this.#streams.add(end)

@@ -1,4 +1,4 @@
-import { resolveNumericOptions } from 'hearsay-common'
+import { integers, resolveOptions } from 'hearsay-common'
 import type { Initiator, Difference } from './protocol.ts'
 import { ReconcileError } from './reconcile-error.ts'
 
@@ -8,12 +8,6 @@ export interface ReconcilerLimits {
   readonly maxRoundTrips: number
   /** Maximum total size of all messages, in bytes. Default: 1 GiB. */
   readonly maxBytes: number
-}
-
-const DEFAULTS: ReconcilerLimits = { maxRoundTrips: 1000, maxBytes: 0x40000000 }
-const LIMITS = {
-  maxRoundTrips: { min: 1, max: 0x7fffffff, integer: true },
-  maxBytes: { min: 1, max: Number.MAX_SAFE_INTEGER, integer: true },
 }
 
 /**
@@ -33,10 +27,13 @@ export class Reconciler {
   #bytes = 0
   #isDone = false
 
-  /** @throws {OptionError} If a limit is invalid. */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if a limit is invalid. */
   constructor(initiator: Initiator, limits: Partial<ReconcilerLimits> = {}) {
     this.#initiator = initiator
-    this.#limits = resolveNumericOptions('Reconciler', DEFAULTS, LIMITS, limits)
+    this.#limits = resolveOptions<ReconcilerLimits>('Reconciler', limits, {
+      maxRoundTrips: [1000, integers(1, 0x7fffffff)],
+      maxBytes: [0x40000000, integers(1, Number.MAX_SAFE_INTEGER)],
+    })
   }
 
   get isDone(): boolean {

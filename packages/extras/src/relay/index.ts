@@ -44,7 +44,7 @@ const OVERLAY = { activeSize: 8, maxShuffleIntervalMs: 600_000 }
  * Adds `node.relay`: broadcast in which members announce hashes and request only the items that they lack, as Bitcoin
  * relays transactions, and batches of such items sent as short ids, as it relays blocks (BIP152).
  *
- * @throws {OptionError} If an option is invalid.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  * @example
  * const node = await createNode({ plugins: [relay()] })
  * node.relay.on('batch', ({ items }) => console.log(`${items.length} items`))

@@ -1,4 +1,4 @@
-import { checkAtMost, checkNames, checkTypes, OptionError } from 'hearsay-common'
+import { checkOptions, checkValue, choices, integers, invalidOption, type Rules, typesOf } from 'hearsay-common'
 import { ANNOUNCE_DEFAULTS, type AnnounceOptions, announceOptions } from './protocol/announce/options.ts'
 import { type BatchOptions, batchOptions } from './protocol/batch/options.ts'
 import { SALT_BYTES } from './protocol/content-id.ts'
@@ -42,23 +42,17 @@ export interface RelaySettings {
   readonly batchPush: 'compact' | 'root'
 }
 
-/** @throws {OptionError} If an option is invalid. */
+/** @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid. */
 export function relaySettings(options: RelayPluginOptions): RelaySettings {
-  const names = ['validate', 'validateBatch', 'validateBatchItems', 'stem', 'batch', 'batchPush']
-  checkNames('relay', options, [...Object.keys(ANNOUNCE_DEFAULTS), ...names])
-  const { validate, validateBatch, validateBatchItems, ...settings } = options
+  checkOptions(options, RULES, 'relay')
+  const { validate: _item, validateBatch: _header, validateBatchItems: _items, ...settings } = options
   const { stem = false, batch, batchPush = 'compact', trickleMs = 100, ...overrides } = settings
-  checkTypes('relay', 'function', { validate, validateBatch, validateBatchItems })
-  checkTypes('relay', 'object', typeof stem === 'boolean' ? { batch } : { batch, stem })
-  if (!['compact', 'root'].includes(batchPush))
-    throw new OptionError('relay', 'batchPush', batchPush, '"compact" or "root"')
   const announce = announceOptions({ ...overrides, trickleMs })
   const { maxPayloadBytes, maxRetainedBytes } = announce
-  checkAtMost('relay', announce, { maxPayloadBytes: MAX_ITEM_BYTES })
   if (maxRetainedBytes < 2 * (maxPayloadBytes + 2 * SALT_BYTES))
-    throw new OptionError('relay', 'maxRetainedBytes', maxRetainedBytes, 'more than twice maxPayloadBytes')
+    throw invalidOption('relay.maxRetainedBytes', maxRetainedBytes, 'more than twice maxPayloadBytes')
   const checkedBatch = batchOptions(batch)
-  checkAtMost('relay.batch', checkedBatch, { maxBatchBytes: MAX_BATCH_BYTES })
+  checkValue('relay.batch.maxBatchBytes', checkedBatch.maxBatchBytes, integers(1, MAX_BATCH_BYTES))
   return {
     announce: { ...announce, maxPayloadBytes: maxPayloadBytes + SALT_BYTES }, // it carries the stem relay's salt too
     stem: stemOptions({ ...(typeof stem === 'object' && stem), maxPayloadBytes }),
@@ -66,4 +60,15 @@ export function relaySettings(options: RelayPluginOptions): RelaySettings {
     batch: checkedBatch,
     batchPush,
   }
+}
+
+const RULES: Rules<RelayPluginOptions> = {
+  ...typesOf(ANNOUNCE_DEFAULTS),
+  maxPayloadBytes: integers(1, MAX_ITEM_BYTES),
+  validate: 'function',
+  validateBatch: 'function',
+  validateBatchItems: 'function',
+  stem: ['boolean', 'object'],
+  batch: 'object',
+  batchPush: choices('compact', 'root'),
 }

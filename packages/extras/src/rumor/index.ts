@@ -1,6 +1,6 @@
 import { EventEmitter } from 'events'
 import type { Member } from 'hearsay'
-import { checkAtMost, checkedPayload, checkNames, checkTypes, OptionError } from 'hearsay-common'
+import { checkedPayload, checkOptions, integers, numbers, typesOf } from 'hearsay-common'
 import { type BoundedStreamOptions, safely } from 'hearsay-common/io'
 import type { DeliveredEvent, PeerId } from 'hearsay/core'
 import {
@@ -73,20 +73,18 @@ export interface RumorApi {
  * Adds `node.rumor`: best-effort broadcast by rumor mongering (Demers et al., PODC 1987) to the members that have this
  * plugin.
  *
- * @throws {OptionError} If an option is invalid.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  * @example
  * const node = await createNode({ plugins: [rumor({ weight: ({ tags }) => (tags['zone'] === 'a' ? 10 : 1) })] })
  * node.rumor.on('message', ({ payload }) => console.log(Buffer.from(payload).toString()))
  * await node.rumor.publish('invalidate user:42')
  */
 export function rumor(options: RumorPluginOptions = {}): Plugin<RumorApi, never, RumorStats> {
-  checkNames('rumor', options, [...Object.keys(RUMOR_DEFAULTS), 'weight', 'uniformShare', 'forward'])
+  const callbacks = { weight: 'function', forward: 'function' } as const
+  const limits = { uniformShare: numbers(0, 1), maxPayloadBytes: integers(1, MAX_RUMOR_BYTES) }
+  checkOptions(options, { ...typesOf(RUMOR_DEFAULTS), ...callbacks, ...limits }, 'rumor')
   const { weight, forward = () => true, uniformShare: floor = 0.2, ...overrides } = options
-  checkTypes('rumor', 'function', { weight, forward })
-  if (!(typeof floor === 'number' && floor >= 0 && floor <= 1))
-    throw new OptionError('rumor', 'uniformShare', floor, 'a number from 0 to 1')
   const settings = rumorOptions(overrides)
-  checkAtMost('rumor', settings, { maxPayloadBytes: MAX_RUMOR_BYTES })
   return {
     name: 'rumor',
     setup(context) {

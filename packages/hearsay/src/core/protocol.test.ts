@@ -1,4 +1,3 @@
-import { OptionError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { AddressBook } from './address-book.ts'
 import { type Addresses, record, TEXT } from './fields.ts'
@@ -57,7 +56,7 @@ describe('defineProtocol', () => {
     ['codecs[1]', { tags: { missing: 1 } }],
   ])('rejects an invalid %s: %j', (setting, change) => {
     const define = (): unknown => defineProtocol<Message>({ ...GREETINGS, ...change })
-    expect(define).toThrow(OptionError)
+    expect(define).toThrow(expect.objectContaining({ code: 'ERR_BAD_OPTION' }))
     expect(define).toThrow(setting)
   })
 })

@@ -1,4 +1,4 @@
-import { errorMessage, OptionError, VarintReader, WireError } from 'hearsay-common'
+import { errorMessage, invalidOption, VarintReader, WireError } from 'hearsay-common'
 import type { LayerEvent } from './event.ts'
 import { type Addresses, type Field, type Sink, UINT } from './fields.ts'
 import type { Message } from './message.ts'
@@ -70,7 +70,7 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
 /**
  * Validates a protocol definition and returns it.
  *
- * @throws {OptionError} If the id, a version or a tag is out of range, or a tag has no codec.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if the id, a version or a tag is out of range, or a tag has no codec.
  * @example
  * type Greeting = { readonly tag: 0; readonly text: string }
  * const greetings = defineProtocol<Greeting>({
@@ -87,7 +87,7 @@ export function defineProtocol<M extends Message, E extends LayerEvent = never>(
   const { name, id, version, minVersion = version, tags, codecs } = protocol
   const check = (setting: string, value: number, min: number, max: number): void => {
     if (Number.isInteger(value) && value >= min && value <= max) return
-    throw new OptionError(name, setting, value, `an integer from ${min} to ${max}`)
+    throw invalidOption(`${name}.${setting}`, value, `an integer from ${min} to ${max}`)
   }
   check('id', id, FIRST_APPLICATION_PROTOCOL, MAX_PROTOCOL_ID)
   check('version', version, 1, 255)
@@ -95,7 +95,7 @@ export function defineProtocol<M extends Message, E extends LayerEvent = never>(
   check('maxMessageBytes', protocol.maxMessageBytes ?? 1, 1, 64 * 1024 * 1024)
   for (const [tagName, tag] of Object.entries(tags)) {
     check(`tags.${tagName}`, tag, 0, 255)
-    if (!Object.hasOwn(codecs, tag)) throw new OptionError(name, `codecs[${tag}]`, undefined, 'a codec')
+    if (!Object.hasOwn(codecs, tag)) throw invalidOption(`${name}.codecs[${tag}]`, undefined, 'a codec')
   }
   return protocol
 }

@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'events'
-import { checkOptionTypes, checkString, type NodeWarning, WarningRateLimiter } from 'hearsay-common'
-import { safely, STREAM_OPTION_TYPES } from 'hearsay-common/io'
+import { checkOptions, type NodeWarning, STRINGS, WarningRateLimiter } from 'hearsay-common'
+import { safely, STREAM_OPTION_RULES } from 'hearsay-common/io'
 import type { BaseNodeEvent, Logger } from './api.ts'
 import { EventStream, type EventStreamOptions } from './event-stream.ts'
 import type { PluginEvent } from './plugin.ts'
@@ -70,8 +70,7 @@ export class EventDispatcher {
 
   /** Returns a stream of all future events. */
   stream(options: EventStreamOptions<BaseNodeEvent>): EventStream<BaseNodeEvent> {
-    checkOptionTypes(options, { ...STREAM_OPTION_TYPES, types: ['array'] })
-    for (const type of options.types ?? []) checkString('an event type', type)
+    checkOptions(options, { ...STREAM_OPTION_RULES, types: STRINGS })
     const stream = new EventStream<BaseNodeEvent>(options, () => this.#streams.delete(stream))
     if (options.signal?.aborted !== true) this.#streams.add(stream)
     return stream

@@ -1,7 +1,7 @@
 import { concatBytes, hexToBytes } from '@noble/hashes/utils.js'
 import {
   badOption,
-  checkOptionTypes,
+  checkOptions,
   checkString,
   decodeUtf8,
   encodeUtf8,
@@ -80,7 +80,7 @@ export function newKeyPair(crypto: HostCrypto): KeyPair {
 
 /** Implements `issueCertificate()`. */
 export function newCertificate(crypto: HostCrypto, request: CertificateRequest): string {
-  checkOptionTypes(request, { name: ['string'], publicKey: ['string'], operatorKey: ['string'] })
+  checkOptions(request, { name: 'string', publicKey: 'string', operatorKey: 'string' })
   const length = utf8Length(checkString('name', request.name))
   if (length < 1 || length > MAX_NAME_BYTES)
     throw badOption(`name is ${length} bytes, but must be 1 to ${MAX_NAME_BYTES}`)
@@ -137,12 +137,12 @@ export function parseCertificate(what: string, text: string): Certificate {
 
 /** @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_KEY` or `ERR_BAD_CERTIFICATE`. */
 export function strictSettings(options: StrictOptions): StrictSettings {
-  checkOptionTypes(options, {
-    privateKey: ['string'],
-    certificate: ['string'],
-    operators: ['array'],
-    allow: ['object'],
-    revocations: ['string'],
+  checkOptions(options, {
+    privateKey: 'string',
+    certificate: 'string',
+    operators: 'array',
+    allow: 'object',
+    revocations: 'string',
   })
   const { privateKey, certificate, operators = [], allow = {}, revocations } = options
   if (operators.length > MAX_OPERATORS)

@@ -1,5 +1,3 @@
-import { checkDelay, checkOptionTypes } from 'hearsay-common'
-
 /** Options for `node.leave()`. */
 export interface LeaveOptions {
   /** How long to wait for peers to confirm this node's state, in milliseconds. Default: 10,000. */
@@ -38,9 +36,3 @@ export interface Drain {
 
 /** The default of {@link LeaveOptions.timeoutMs}: a third of Kubernetes' default grace period. */
 export const DEFAULT_LEAVE_TIMEOUT_MS = 10_000
-
-/** @throws {HearsayError} `ERR_BAD_OPTION` */
-export function checkLeaveOptions(options: LeaveOptions): void {
-  checkOptionTypes(options, { timeoutMs: ['number'], signal: ['object'] })
-  checkDelay('timeoutMs', options.timeoutMs)
-}

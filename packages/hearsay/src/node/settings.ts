@@ -1,10 +1,15 @@
 import {
   badOption,
+  checkOptions,
+  choices,
   HearsayError,
-  type OptionTypes,
-  type Overrides,
-  unknownNameMessage,
+  integers,
+  numbers,
+  type Rules,
+  SIGNAL,
+  STRINGS,
   utf8Length,
+  withDefaults,
 } from 'hearsay-common'
 import { encodeTags } from '../codec/index.ts'
 import { MAX_DATAGRAM_BYTES } from '../codec/packet-codec.ts'
@@ -52,41 +57,40 @@ export interface NodeSettings {
   readonly logger: Logger | undefined
 }
 
-/** The JavaScript types of the kernel's options. */
-export const BASE_OPTION_TYPES: OptionTypes<BaseNodeOptions> = {
-  name: ['string'],
-  join: ['string', 'array'],
-  region: ['string'],
-  zone: ['string'],
-  tags: ['object'],
+/** The rules for the kernel's options. */
+export const BASE_OPTION_RULES: Rules<BaseNodeOptions> = {
+  name: 'string',
+  join: ['string', STRINGS],
+  region: 'string',
+  zone: 'string',
+  tags: 'object',
   key: ['string', 'object', 'array'],
-  label: ['string'],
-  profile: ['string'],
-  swim: ['object'],
-  serf: ['object'],
+  label: 'string',
+  profile: 'string',
+  swim: 'object',
+  serf: 'object',
   storm: ['boolean', 'object'],
-  dialect: ['string'],
-  admission: ['boolean'],
-  compress: ['boolean'],
-  maxDatagramBytes: ['number'],
-  strict: ['object'],
-  signal: ['object'],
-  logger: ['object'],
+  dialect: choices(...DIALECTS),
+  admission: 'boolean',
+  compress: 'boolean',
+  maxDatagramBytes: integers(MIN_DATAGRAM_BYTES, MAX_DATAGRAM_BYTES),
+  strict: 'object',
+  signal: SIGNAL,
+  logger: 'object',
 }
 
 /**
- * Validates the kernel's options and applies the defaults.
+ * Applies the defaults to options that satisfy {@link BASE_OPTION_RULES}, and validates their contents.
  *
  * @throws {HearsayError} If an option is invalid.
- * @throws {OptionError} If a setting in `swim` is invalid.
  */
 export function nodeSettings(options: BaseNodeOptions, defaultName: string): NodeSettings {
-  const dialect = checkDialect(options.dialect)
+  const { dialect = 'serf' } = options
   const tags = { ...options.tags }
   packTags(tags)
   return {
     name: checkName(options.name ?? defaultName),
-    join: seedList(options.join),
+    join: [options.join ?? []].flat(),
     location: checkLocation(options.region, options.zone),
     tags,
     keys: options.key === undefined ? undefined : keyList(options.key).map(parseKey),
@@ -94,10 +98,13 @@ export function nodeSettings(options: BaseNodeOptions, defaultName: string): Nod
     dialect,
     admission: options.admission ?? true,
     compress: options.compress ?? true,
-    maxDatagramBytes: checkDatagramSize(options.maxDatagramBytes),
+    maxDatagramBytes: options.maxDatagramBytes ?? MAX_DATAGRAM_BYTES,
     strict: options.strict && strictSettings(options.strict),
     swim: swimOptions(options.profile, options.swim),
-    serf: { ...SERF_DEFAULTS, ...checkSerf(options.serf ?? {}), enabled: dialect === 'serf' },
+    serf: {
+      ...withDefaults(SERF_DEFAULTS, checkOptions(options.serf ?? {}, SERF_RULES, 'serf')),
+      enabled: dialect === 'serf',
+    },
     storm: stormOptions(options.storm),
     signal: options.signal,
     logger: options.logger,
@@ -144,39 +151,13 @@ function checkLabel(label: string | undefined): string | undefined {
   return label
 }
 
-function checkDatagramSize(bytes: number = MAX_DATAGRAM_BYTES): number {
-  if (Number.isInteger(bytes) && bytes >= MIN_DATAGRAM_BYTES && bytes <= MAX_DATAGRAM_BYTES) return bytes
-  throw badOption(
-    `maxDatagramBytes is ${bytes}, but must be an integer from ${MIN_DATAGRAM_BYTES} to ${MAX_DATAGRAM_BYTES}`,
-  )
-}
-
-function checkDialect(dialect: Dialect = 'serf'): Dialect {
-  if (DIALECTS.includes(dialect)) return dialect
-  throw badOption(`dialect is "${dialect}", but must be "serf", "memberlist" or "alertmanager"`)
-}
-
-function checkSerf(options: Overrides<SerfOptions>): Partial<SerfOptions> {
-  const defined = Object.entries(options).filter(([, value]) => value !== undefined)
-  for (const [key, value] of defined) {
-    if (!Object.hasOwn(SERF_DEFAULTS, key))
-      throw badOption(unknownNameMessage('serf option', key, Object.keys(SERF_DEFAULTS)))
-    const known = SERF_DEFAULTS[key as keyof SerfOptions]
-    if (typeof value !== typeof known) throw badOption(`serf.${key} is ${String(value)}, but must be a ${typeof known}`)
-    if (typeof value === 'number' && !(value >= 1)) throw badOption(`serf.${key} is ${value}, but must be at least 1`)
-  }
-  const { eventBuffer = SERF_DEFAULTS.eventBuffer } = options
-  if (!Number.isInteger(eventBuffer) || eventBuffer > MAX_EVENT_BUFFER) {
-    throw badOption(`serf.eventBuffer is ${eventBuffer}, but must be an integer of at most ${MAX_EVENT_BUFFER}`)
-  }
-  return Object.fromEntries(defined)
-}
-
-function seedList(join: BaseNodeOptions['join']): readonly string[] {
-  if (join === undefined) return []
-  if (typeof join === 'string') return [join]
-  if (join.every((seed: unknown) => typeof seed === 'string')) return join
-  throw badOption('every seed in "join" must be a string, such as "10.0.0.1:7946"')
+/** Every number is at least 1. */
+const SERF_RULES: Rules<SerfOptions> = {
+  ...(Object.fromEntries(Object.keys(SERF_DEFAULTS).map((name) => [name, numbers(1)])) as Rules<SerfOptions>),
+  eventBuffer: integers(1, MAX_EVENT_BUFFER),
+  closeOnNameConflict: 'boolean',
+  coordinates: 'boolean',
+  enabled: 'boolean',
 }
 
 function keyList(key: NonNullable<BaseNodeOptions['key']>): readonly KeyInput[] {

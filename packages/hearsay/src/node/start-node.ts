@@ -2,14 +2,17 @@ import { EventEmitter } from 'events'
 import {
   assertNotAborted,
   badOption,
-  checkDelay,
-  checkOptionTypes,
+  checkOptions,
   checkString,
+  choices,
   errorMessage,
   HearsayError,
   isError,
   type NodeWarning,
   parseAddress,
+  SIGNAL,
+  TIMEOUT,
+  WAIT_RULES,
 } from 'hearsay-common'
 import { Addresses } from '../codec/memberlist/addresses.ts'
 import type { Env, PeerId } from '../core/env.ts'
@@ -37,7 +40,7 @@ import type { EventStream, EventStreamOptions } from './event-stream.ts'
 import type { StrictSettings } from './identity.ts'
 import { Joiner, type JoinOptions } from './joiner.ts'
 import { Layers, type MountedLayer } from './layers.ts'
-import { checkLeaveOptions, type LeaveOptions, type LeaveResult } from './leave.ts'
+import type { LeaveOptions, LeaveResult } from './leave.ts'
 import { Members } from './members.ts'
 import { formatInstance, instanceIn, withoutTrailer, writeCluster, writeTrailer } from './metadata.ts'
 import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
@@ -264,8 +267,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
 
   async join(addresses: string | readonly string[], options: JoinOptions = {}): Promise<JoinResult> {
     this.#assertOpen()
-    checkOptionTypes(options, { signal: ['object'], timeoutMs: ['number'], replay: ['boolean'] })
-    if (options.timeoutMs !== Number.POSITIVE_INFINITY) checkDelay('timeoutMs', options.timeoutMs)
+    checkOptions(options, { signal: SIGNAL, timeoutMs: [TIMEOUT, choices(Infinity)], replay: 'boolean' })
     const hosts = [addresses].flat().map((address) => parseAddress(checkString('an address', address), DEFAULT_PORT))
     return this.#joiner.joinHosts(hosts, options)
   }
@@ -286,7 +288,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   }
 
   async leave(options: LeaveOptions = {}): Promise<LeaveResult> {
-    checkLeaveOptions(options)
+    checkOptions(options, WAIT_RULES)
     this.#leaving ??= this.#leave(options)
     return this.#leaving
   }

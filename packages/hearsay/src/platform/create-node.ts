@@ -8,7 +8,7 @@ import type { HearsayNode } from '../plugins/plan-node.ts'
 import { defaultAdvertiseAddress } from './advertise-address.ts'
 import { loopbackWarning } from './loopback-warning.ts'
 import { nativeSha256 } from './node-crypto.ts'
-import { checkOptions, type NodeOptions, planSocketNode } from './options.ts'
+import { checkNodeOptions, type NodeOptions, planSocketNode } from './options.ts'
 import type { PacketFilter } from './packet-filter.ts'
 import { processWarnings } from './process-warnings.ts'
 import { defaultName, replicaOptions } from './replicas.ts'
@@ -27,7 +27,6 @@ import { SocketHost } from './socket-host.ts'
  *   `ERR_NO_ADVERTISE` if it is unclear which address to advertise; `ERR_PORT_IN_USE`;
  *   `ERR_MISSING_DEPENDENCY` for an `mdns:` seed without the `multicast-dns` package; `ERR_ABORTED`; `ERR_NO_SUCH_FILE`,
  *   `ERR_DISK_FULL` or `ERR_FILE` if the `keyring` file is not accessible.
- * @throws {OptionError} If a protocol setting, such as one in `swim`, is invalid.
  * @example
  * const a = await createNode({ name: 'a', bind: '127.0.0.1:7946' })
  * const b = await createNode({ name: 'b', bind: '127.0.0.1:7947', join: a.address })
@@ -46,7 +45,7 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   packetFilter?: PacketFilter,
 ): Promise<HearsayNode<P>> {
   assertNotAborted(options.signal)
-  const { plan, seeds, ...checked } = checkOptions(options)
+  const { plan, seeds, ...checked } = checkNodeOptions(options)
   const sockets = { ...checked, advertise: checked.advertise ?? (await defaultAdvertiseAddress(checked.bind, seeds)) }
   setSha256(nativeSha256)
   setCrc32(crc32)

@@ -1,4 +1,4 @@
-import { badOption, checkOptionTypes } from 'hearsay-common'
+import { badOption, checkOptions } from 'hearsay-common'
 import {
   checkProof,
   describeProof,
@@ -21,7 +21,7 @@ import { NodeCrypto } from './node-crypto.ts'
  * await node.revoke(createRevocation({ publicKey, operatorKey }))
  */
 export function createRevocation(request: { readonly publicKey: string; readonly operatorKey: string }): string {
-  checkOptionTypes(request, { publicKey: ['string'], operatorKey: ['string'] })
+  checkOptions(request, { publicKey: 'string', operatorKey: 'string' })
   return signRevocation(new NodeCrypto(), request.publicKey, request.operatorKey)
 }
 
@@ -36,8 +36,8 @@ export function createRevocation(request: { readonly publicKey: string; readonly
  * await node.keys.install(key, { authorization })
  */
 export function authorizeKeyChange(change: KeyChange): string {
-  const types = { operation: ['string'], key: ['string', 'object'], ring: ['array'], keepMs: ['number'] } as const
-  checkOptionTypes(change, { ...types, operatorKey: ['string'] })
+  const types = { operation: 'string', key: ['string', 'object'], ring: 'array', keepMs: 'number' } as const
+  checkOptions(change, { ...types, operatorKey: 'string' })
   if (!['install', 'use', 'remove', 'rotate'].includes(change.operation))
     throw badOption('operation must be "install", "use", "remove" or "rotate"')
   if (!/^[\da-f]{8}(?:,[\da-f]{8})*$/.test(String(change.ring))) throw badOption('ring must be node.keys.ring')
@@ -58,7 +58,7 @@ export function verifyProof(
   text: string,
   trusted: Pick<StrictOptions, 'operators' | 'allow'>,
 ): EquivocationProof | undefined {
-  checkOptionTypes(trusted, { operators: ['array'], allow: ['object'] })
+  checkOptions(trusted, { operators: 'array', allow: 'object' })
   const crypto = new NodeCrypto()
   const { privateKey, publicKey: name } = newKeyPair(crypto) // a temporary identity, which signs nothing
   const settings = strictSettings({ ...trusted, privateKey, allow: { ...trusted.allow, [name]: name } })

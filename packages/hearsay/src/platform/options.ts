@@ -2,13 +2,14 @@ import cluster from 'node:cluster'
 import { hostname } from 'node:os'
 import {
   badOption,
+  choices,
   HearsayError,
   type HostPort,
   isLoopback,
   isUnspecified,
-  type OptionTypes,
   parseAddress,
   parseIp,
+  type Rules,
 } from 'hearsay-common'
 import type { TlsFiles } from 'hearsay-common/node'
 import type { AnyPlugin } from '../node/plugin.ts'
@@ -91,22 +92,21 @@ export interface CheckedOptions extends Omit<SocketSettings, 'advertise'> {
 const SHARED_PORT_COUNT = 64
 const MAX_PORT = 65_535
 
-const SOCKET_OPTION_TYPES: OptionTypes<SocketOptions> = {
-  bind: ['string'],
-  portCount: ['number'],
-  advertise: ['string'],
-  transport: ['string'],
-  tls: ['object'],
-  insecure: ['boolean'],
+const SOCKET_OPTION_RULES: Rules<SocketOptions> = {
+  bind: 'string',
+  portCount: 'number',
+  advertise: 'string',
+  transport: choices(...TRANSPORTS),
+  tls: 'object',
+  insecure: 'boolean',
 }
 
 /**
  * Validates a node's options and applies the defaults, without opening anything.
  *
  * @throws {HearsayError} If an option is invalid.
- * @throws {OptionError} If a protocol setting, such as one in `swim`, is invalid.
  */
-export function checkOptions(options: NodeOptions<readonly AnyPlugin[]>): CheckedOptions {
+export function checkNodeOptions(options: NodeOptions<readonly AnyPlugin[]>): CheckedOptions {
   const plan = planSocketNode(options, hostname())
   const bind = parseAddress(options.bind ?? `127.0.0.1:${DEFAULT_PORT}`, DEFAULT_PORT)
   const transport = checkTransport(options)
@@ -123,7 +123,7 @@ export function checkOptions(options: NodeOptions<readonly AnyPlugin[]>): Checke
 
 /** Like `planNode()`, for options that include {@link SocketOptions}. */
 export function planSocketNode(options: NodeOptions<readonly AnyPlugin[]>, defaultName: string): NodePlan {
-  return planNode(options, defaultName, SOCKET_OPTION_TYPES)
+  return planNode(options, defaultName, SOCKET_OPTION_RULES)
 }
 
 function checkPortCount(
@@ -143,8 +143,6 @@ function checkPortCount(
 }
 
 function checkTransport({ transport = 'udp+tcp', tls }: SocketOptions): Transport {
-  if (!TRANSPORTS.includes(transport))
-    throw badOption(`transport is "${transport}", but must be one of ${TRANSPORTS.join(', ')}`)
   if (transport !== 'alertmanager-tls' || tls !== undefined) return transport
   throw badOption(
     'transport "alertmanager-tls" requires the tls option, with the paths of a certificate, its key and the CA',

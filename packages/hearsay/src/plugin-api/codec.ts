@@ -1,4 +1,4 @@
-import { badOption, errorMessage, HearsayError, isUint8Array } from 'hearsay-common'
+import { badOption, errorMessage, HearsayError, isUint8Array, type Rule } from 'hearsay-common'
 import { decodeStructured, encodeStructured } from './structured-codec.ts'
 
 /**
@@ -22,6 +22,9 @@ export interface Codec<T> {
  * unchanged, and rejects any other value with `ERR_NOT_PLAIN`. A `Buffer` arrives as a `Uint8Array`.
  */
 export type CodecName = 'bytes' | 'text' | 'json' | 'structured'
+
+/** The rule for a `codec` option, whose details {@link resolveCodec} checks. */
+export const CODEC: Rule = ['string', 'object', 'function']
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })

@@ -1,5 +1,5 @@
-import { checkOptionTypes } from 'hearsay-common'
-import { BoundedStream, type BoundedStreamOptions, STREAM_OPTION_TYPES } from 'hearsay-common/io'
+import { checkOptions } from 'hearsay-common'
+import { BoundedStream, type BoundedStreamOptions, STREAM_OPTION_RULES } from 'hearsay-common/io'
 import type { Context } from './context.ts'
 
 /** The async iterators over one source. */
@@ -14,7 +14,7 @@ export class Iterators<T> {
   }
 
   open(options: BoundedStreamOptions = {}): AsyncIterableIterator<T> {
-    checkOptionTypes(options, STREAM_OPTION_TYPES)
+    checkOptions(options, STREAM_OPTION_RULES)
     const stream = new BoundedStream<T>(options, (ended) => this.#streams.delete(ended))
     if (this.#isEnded) stream.end()
     else if (!stream.isEnded) this.#streams.add(stream)

@@ -1,4 +1,4 @@
-import { checkDelay, checkOptionTypes, escapeForTerminal, HearsayError } from 'hearsay-common'
+import { checkOptions, escapeForTerminal, HearsayError, WAIT_RULES } from 'hearsay-common'
 import type { Finding } from '../transport/ports.ts'
 import type { Context } from './context.ts'
 import type { PendingOperations } from './pending-operations.ts'
@@ -24,9 +24,7 @@ export async function awaitReady(
   pending: PendingOperations,
   options: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal | undefined },
 ): Promise<void> {
-  checkOptionTypes(options, { timeoutMs: ['number'], signal: ['object'] })
-  const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options
-  checkDelay('timeoutMs', timeoutMs)
+  const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = checkOptions(options, WAIT_RULES)
   let cancel = (): void => {}
   let cause = 'the node has not joined its cluster. Check its seeds'
   const sync = (resolve: () => void, reject: (error: unknown) => void): void => {

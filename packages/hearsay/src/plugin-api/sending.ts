@@ -1,4 +1,4 @@
-import { checkSignalOption, HearsayError } from 'hearsay-common'
+import { checkOptions, HearsayError, SIGNAL } from 'hearsay-common'
 import type { Env, PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import { WrappedEnv } from '../core/wrapped-env.ts'
@@ -30,7 +30,7 @@ export class PublishQueue {
 
   /** @throws {HearsayError} `ERR_ABORTED`, `ERR_BUSY` or `ERR_CLOSED`. */
   run<T>(hasRoom: () => boolean, send: () => T, options: SendOptions): Promise<T> {
-    const { signal } = checkSignalOption(options)
+    const { signal } = checkOptions(options, { signal: SIGNAL })
     const { host } = this.#context
     return new Promise((resolve, reject) => {
       const attempt = (): boolean => {

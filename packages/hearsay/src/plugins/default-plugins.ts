@@ -1,4 +1,4 @@
-import { HearsayError, type OptionTypes, type Overrides } from 'hearsay-common'
+import { HearsayError, type Overrides, type Rules } from 'hearsay-common'
 import { accrual, type AccrualPluginOptions } from '../features/accrual/index.ts'
 import { aggregate, type AggregationSettings } from '../features/aggregate/index.ts'
 import { alertmanager } from '../features/alertmanager/index.ts'
@@ -36,15 +36,15 @@ export interface DefaultPluginOptions
 }
 
 /** The JavaScript types of those options. */
-export const DEFAULT_PLUGIN_OPTION_TYPES: OptionTypes<DefaultPluginOptions> = {
-  accrual: ['object'],
-  aggregation: ['object'],
+export const DEFAULT_PLUGIN_OPTION_RULES: Rules<DefaultPluginOptions> = {
+  accrual: 'object',
+  aggregation: 'object',
   broadcasts: ['boolean', 'object'],
-  keyring: ['string'],
-  partition: ['object'],
+  keyring: 'string',
+  partition: 'object',
   reputation: ['boolean', 'object'],
   snapshot: ['string', 'boolean'],
-  rejoin: ['boolean'],
+  rejoin: 'boolean',
 }
 
 /** The plugins that add to the type of every node. */

@@ -110,7 +110,7 @@ export { RemoteError, rpc, type RpcApi } from '../features/rpc/index.ts'
 export { serf, type SerfApi } from '../features/serf/index.ts'
 
 // Writing a plugin
-export { HearsayError, type NodeWarning, OptionError, WireError } from 'hearsay-common'
+export { HearsayError, type NodeWarning, WireError } from 'hearsay-common'
 export type { FileHandle, FileStatus, FileSystem } from 'hearsay-common/io'
 export type { Host, HostCrypto } from '../host/host.ts'
 export type { BaseNodeEvent } from '../node/api.ts'

@@ -1,13 +1,13 @@
 import type { EventEmitter } from 'events'
-import { badOption, checkOptionTypes, type OptionTypes } from 'hearsay-common'
+import { badOption, checkOptions, type Rules } from 'hearsay-common'
 import type { BaseNodeEvent, BaseNodeEvents, BaseNodeOptions, BaseNodeStats } from '../node/api.ts'
 import type { BaseNode } from '../node/base-node.ts'
 import type { EventStream, EventStreamOptions } from '../node/event-stream.ts'
 import type { AnyPlugin, Plugin, PluginEvent } from '../node/plugin.ts'
-import { BASE_OPTION_TYPES, nodeSettings } from '../node/settings.ts'
+import { BASE_OPTION_RULES, nodeSettings } from '../node/settings.ts'
 import type { NodePlan } from '../node/start-node.ts'
 import {
-  DEFAULT_PLUGIN_OPTION_TYPES,
+  DEFAULT_PLUGIN_OPTION_RULES,
   type DefaultPlugin,
   type DefaultPluginOptions,
   defaultPlugins,
@@ -76,15 +76,14 @@ type Intersection<U> = (U extends unknown ? (value: U) => void : never) extends 
  *
  * @param hostOptions - The types of the further options that the caller's host reads.
  * @throws {HearsayError} If an option is invalid.
- * @throws {OptionError} If a protocol setting, such as one in `swim`, is invalid.
  */
 export function planNode(
   options: PortableNodeOptions,
   defaultName: string,
-  hostOptions: OptionTypes<Record<string, unknown>> = {},
+  hostOptions: Rules<Record<string, unknown>> = {},
 ): NodePlan {
-  const types = { ...BASE_OPTION_TYPES, ...DEFAULT_PLUGIN_OPTION_TYPES, plugins: ['array'] as const, ...hostOptions }
-  checkOptionTypes(options, types)
+  const types = { ...BASE_OPTION_RULES, ...DEFAULT_PLUGIN_OPTION_RULES, plugins: 'array' as const, ...hostOptions }
+  checkOptions(options, types)
   const settings = nodeSettings(options, defaultName)
   const keys = settings.keys ?? (options.keyring === undefined ? undefined : []) // the keys plugin reads the file
   if (settings.strict !== undefined && keys === undefined)

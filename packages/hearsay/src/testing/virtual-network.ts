@@ -1,4 +1,4 @@
-import { assertNotAborted, atLeast, finite, hashText, HearsayError, integer, type OptionTypes } from 'hearsay-common'
+import { assertNotAborted, atLeast, choices, finite, hashText, HearsayError, integer, type Rules } from 'hearsay-common'
 import type { Env } from '../core/env.ts'
 import type { BaseNode } from '../node/base-node.ts'
 import { type KeyPair, newCertificate, newKeyPair, type StrictOptions } from '../node/identity.ts'
@@ -92,11 +92,11 @@ interface Process {
   node: HearsayNode | undefined
 }
 
-const MACHINE_OPTION_TYPES: OptionTypes<VirtualMachineOptions> = {
-  transport: ['string'],
-  sourceAddress: ['string'],
-  clockOffsetMs: ['number'],
-  disk: ['object'],
+const MACHINE_OPTION_RULES: Rules<VirtualMachineOptions> = {
+  transport: choices('udp+tcp', 'tcp'),
+  sourceAddress: 'string',
+  clockOffsetMs: 'number',
+  disk: 'object',
 }
 
 /** The IPv4 and UDP headers. */
@@ -710,14 +710,10 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   }
 
   #plan(options: AnyNodeOptions): NodePlan {
-    const { transport = 'udp+tcp' } = options
-    if (!['udp+tcp', 'tcp'].includes(transport)) {
-      throw new HearsayError('ERR_BAD_OPTION', `transport is "${transport}", but must be "udp+tcp" or "tcp"`)
-    }
-    if (!this.#isStrict) return planNode(options, '', MACHINE_OPTION_TYPES)
+    if (!this.#isStrict) return planNode(options, '', MACHINE_OPTION_RULES)
     const { name = '', strict = this.identity(name), keyring } = options
     const { key = keyring === undefined ? new Uint8Array(32) : undefined } = options
-    return planNode({ ...options, strict, key }, '', MACHINE_OPTION_TYPES)
+    return planNode({ ...options, strict, key }, '', MACHINE_OPTION_RULES)
   }
 
   #createProcess(machine: VirtualMachine, env: Env, options: AnyNodeOptions): Process {

@@ -1,4 +1,4 @@
-import { type Overrides, resolveNumericOptions } from 'hearsay-common'
+import { checkOptions, numbers, type Overrides, withDefaults } from 'hearsay-common'
 
 /** Fixed limits on what a node receives, per second. Each allows a burst of one second. */
 export interface StormOptions {
@@ -43,11 +43,10 @@ export const STORM_DEFAULTS: StormOptions = { memberRate: NO_LIMIT, totalRate: N
 
 /**
  * Validates the `storm` option. Returns `undefined` if storm control is off.
- * @throws OptionError
+ * @throws {HearsayError} `ERR_BAD_OPTION`
  */
 export function stormOptions(option: boolean | Overrides<StormOptions> = true): StormOptions | undefined {
   if (typeof option === 'boolean') return option ? STORM_DEFAULTS : undefined
-  const rate = { min: 1, max: NO_LIMIT }
-  const limits = { memberRate: rate, totalRate: rate, packetRate: { ...rate, min: 200 } }
-  return resolveNumericOptions('storm', STORM_DEFAULTS, limits, option)
+  const rules = { memberRate: numbers(1), totalRate: numbers(1), packetRate: numbers(200) }
+  return withDefaults(STORM_DEFAULTS, checkOptions(option, rules, 'storm'))
 }

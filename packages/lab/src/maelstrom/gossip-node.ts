@@ -50,7 +50,7 @@ export class GossipNode implements Layer {
 
   /**
    * @param names - All node names, in the same order on every node. A peer's id is its index.
-   * @throws OptionError for invalid options.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for invalid options.
    */
   constructor(env: Env, names: readonly string[], onUpdate: UpdateListener, options: Partial<NodeOptions> = {}) {
     const { batchMs } = nodeOptions(options)

@@ -13,7 +13,7 @@ export class MaelstromNode implements Layer {
 
   /**
    * @param names - All node names, in the same order on every node. A peer's id is its index.
-   * @throws OptionError for invalid options.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for invalid options.
    */
   constructor(env: Env, names: readonly string[], workload: WorkloadName, options: Partial<NodeOptions> = {}) {
     const { create, gossips } = WORKLOADS[workload]

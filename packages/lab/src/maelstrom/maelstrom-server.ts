@@ -48,7 +48,7 @@ export class MaelstromServer {
   readonly #io: ServerIo
   #running: ServerState | undefined
 
-  /** @throws OptionError */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(workload: WorkloadName, io: ServerIo, options: Partial<NodeOptions> = {}) {
     this.#workload = workload
     this.#io = io

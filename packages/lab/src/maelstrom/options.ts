@@ -1,4 +1,4 @@
-import { resolveNumericOptions } from 'hearsay-common'
+import { numbers, resolveOptions } from 'hearsay-common'
 
 /** Options of a Maelstrom node. */
 export interface NodeOptions {
@@ -9,9 +9,7 @@ export interface NodeOptions {
   readonly batchMs: number
 }
 
-const NODE_DEFAULTS: NodeOptions = { batchMs: 5 }
-
-/** Applies the defaults and validates the options. @throws OptionError for an invalid or unknown option */
+/** Applies the defaults and validates the options. @throws {HearsayError} `ERR_BAD_OPTION` for an invalid or unknown option */
 export function nodeOptions(overrides: Partial<NodeOptions> = {}): NodeOptions {
-  return resolveNumericOptions('maelstrom', NODE_DEFAULTS, { batchMs: { min: 0, max: 60_000 } }, overrides)
+  return resolveOptions('maelstrom', overrides, { batchMs: [5, numbers(0, 60_000)] })
 }

@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError } from 'hearsay'
-import { OptionError } from 'hearsay-common'
 import { DEFAULT_LEAVE_TIMEOUT_MS } from 'hearsay/internal'
 import { readDns } from '../../config/read-dns.ts'
 import {
@@ -76,7 +75,6 @@ async function startAgent(options: AgentOptions): Promise<Agent> {
   try {
     return await createAgent(options)
   } catch (error) {
-    if (error instanceof OptionError) throw new CliError(EXIT.usage, error.message, { cause: error })
     if (error instanceof HearsayError) throw new CliError(EXIT_CODES[error.code] ?? EXIT.usage, error.message)
     throw error
   }

@@ -82,7 +82,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
    *   nodes must use the same scheme. Defaults to a random number, which is raised if peers remember a higher one.
    * @param members - If given, only the current generations of its members are accepted, no heartbeats are sent, and
    *   a `member-gone` event removes an endpoint.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
     env: Env<EndpointMessage>,

@@ -1,4 +1,4 @@
-import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
+import { COUNT, DURATION, resolveOptions } from 'hearsay-common'
 
 /** Options for endpoint gossip. The defaults are Cassandra's where it has an equivalent. */
 export interface EndpointGossipOptions {
@@ -19,31 +19,17 @@ export interface EndpointGossipOptions {
   readonly maxValueBytes: number
 }
 
-/** The default endpoint gossip options. */
-export const ENDPOINT_GOSSIP_DEFAULTS: EndpointGossipOptions = {
-  periodMs: 1000,
-  quarantineMs: 259_200_000,
-  shadowMs: 30_000,
-  maxEndpoints: 4096,
-  maxValues: 64,
-  maxValueBytes: 16_384,
-}
-
-const MS: NumberRange = { min: 1, max: 2_147_483_647 }
-const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
-const LIMITS = {
-  periodMs: MS,
-  quarantineMs: MS,
-  shadowMs: MS,
-  maxEndpoints: COUNT,
-  maxValues: COUNT,
-  maxValueBytes: COUNT,
-}
-
 /**
  * Applies overrides to the defaults and validates the result.
- * @throws {OptionError} Naming the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` naming the first invalid or unknown option.
  */
 export function endpointGossipOptions(overrides: Partial<EndpointGossipOptions>): EndpointGossipOptions {
-  return resolveNumericOptions<EndpointGossipOptions>('endpointGossip', ENDPOINT_GOSSIP_DEFAULTS, LIMITS, overrides)
+  return resolveOptions<EndpointGossipOptions>('endpointGossip', overrides, {
+    periodMs: [1000, DURATION],
+    quarantineMs: [259_200_000, DURATION],
+    shadowMs: [30_000, DURATION],
+    maxEndpoints: [4096, COUNT],
+    maxValues: [64, COUNT],
+    maxValueBytes: [16_384, COUNT],
+  })
 }

@@ -64,7 +64,7 @@ export class GossipSub implements Layer<Rpc>, PubSub {
 
   /**
    * @param sampler - Must provide symmetric neighbors and report changes as events.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(env: Env<Rpc>, sampler: PeerSampler, config: GossipSubConfig = {}) {
     const modes = { ...GOSSIPSUB_MODES, ...config.modes }

@@ -1,4 +1,4 @@
-import { type NumberRange, OptionError, resolveNumericOptions } from 'hearsay-common'
+import { COUNT, DELAY, DURATION, integers, invalidOption, MAX_COUNT, numbers, resolveOptions } from 'hearsay-common'
 
 /**
  * Options for GossipSub. Defaults follow the specification (libp2p/specs, pubsub/gossipsub v1.0 to v1.2) unless another
@@ -99,114 +99,61 @@ export interface GossipSubOptions {
   readonly trees: number
 }
 
-/** The default {@link GossipSubOptions}. */
-export const GOSSIPSUB_DEFAULTS: GossipSubOptions = {
-  d: 6,
-  dLow: 4,
-  dHigh: 12,
-  dScore: 4,
-  dOut: 2,
-  dLazy: 6,
-  gossipFactor: 0.25,
-  heartbeatMs: 1000,
-  historyLength: 5,
-  historyGossip: 3,
-  retransmissions: 3,
-  fanoutTtlMs: 60_000,
-  seenTtlMs: 120_000,
-  pruneBackoffMs: 60_000,
-  unsubscribeBackoffMs: 10_000,
-  graftFloodMs: 10_000,
-  prunePeers: 16,
-  opportunisticTicks: 60,
-  opportunisticPeers: 2,
-  maxIHaves: 10,
-  maxIHaveIds: 5000,
-  followUpMs: 3000,
-  dontWantBytes: 1024,
-  maxDontWants: 512,
-  dontWantTicks: 3,
-  maxMessageBytes: 1024 * 1024,
-  maxTopicLength: 256,
-  maxTopicsPerPeer: 1024,
-  maxSeenIds: 200_000,
-  maxCachedBytes: 64 * 1024 * 1024,
-  queueTtlMs: 60_000,
-  maxQueuedBytes: 4 * 1024 * 1024,
-  maxPendingValidations: 4096,
-  refreshTicks: 0,
-  announceDelayMs: 50,
-  requestDelayMs: 300,
-  requestRetryMs: 150,
-  trees: 1024,
-}
-
-const MS: NumberRange = { min: 0, max: 2_147_483_647 }
-const POSITIVE_MS: NumberRange = { ...MS, min: 1 }
-const COUNT: NumberRange = { min: 0, max: 0x40000000, integer: true }
-const POSITIVE_COUNT: NumberRange = { ...COUNT, min: 1 }
-const LIMITS: { readonly [K in keyof GossipSubOptions]: NumberRange } = {
-  d: POSITIVE_COUNT,
-  dLow: POSITIVE_COUNT,
-  dHigh: POSITIVE_COUNT,
-  dScore: COUNT,
-  dOut: COUNT,
-  dLazy: COUNT,
-  gossipFactor: { min: 0, max: 1 },
-  heartbeatMs: POSITIVE_MS,
-  historyLength: POSITIVE_COUNT,
-  historyGossip: POSITIVE_COUNT,
-  retransmissions: COUNT,
-  fanoutTtlMs: MS,
-  seenTtlMs: POSITIVE_MS,
-  pruneBackoffMs: MS,
-  unsubscribeBackoffMs: MS,
-  graftFloodMs: MS,
-  prunePeers: COUNT,
-  opportunisticTicks: POSITIVE_COUNT,
-  opportunisticPeers: COUNT,
-  maxIHaves: COUNT,
-  maxIHaveIds: COUNT,
-  followUpMs: POSITIVE_MS,
-  dontWantBytes: COUNT,
-  maxDontWants: COUNT,
-  dontWantTicks: POSITIVE_COUNT,
-  maxMessageBytes: POSITIVE_COUNT,
-  maxTopicLength: POSITIVE_COUNT,
-  maxTopicsPerPeer: POSITIVE_COUNT,
-  maxSeenIds: { ...POSITIVE_COUNT, min: 2 },
-  maxCachedBytes: COUNT,
-  queueTtlMs: MS,
-  maxQueuedBytes: COUNT,
-  maxPendingValidations: COUNT,
-  refreshTicks: COUNT,
-  announceDelayMs: MS,
-  requestDelayMs: POSITIVE_MS,
-  requestRetryMs: POSITIVE_MS,
-  trees: { min: 1, max: 65_536, integer: true },
-}
-
 /**
  * Merges overrides with the defaults and validates the result.
  *
- * @throws {OptionError} For the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option.
  */
 export function gossipSubOptions(overrides: Partial<GossipSubOptions> = {}): GossipSubOptions {
-  const options = resolveNumericOptions('gossipsub', GOSSIPSUB_DEFAULTS, LIMITS, overrides)
+  const options = resolveOptions<GossipSubOptions>('gossipsub', overrides, {
+    d: [6, COUNT],
+    dLow: [4, COUNT],
+    dHigh: [12, COUNT],
+    dScore: [4, integers(0, MAX_COUNT)],
+    dOut: [2, integers(0, MAX_COUNT)],
+    dLazy: [6, integers(0, MAX_COUNT)],
+    gossipFactor: [0.25, numbers(0, 1)],
+    heartbeatMs: [1000, DURATION],
+    historyLength: [5, COUNT],
+    historyGossip: [3, COUNT],
+    retransmissions: [3, integers(0, MAX_COUNT)],
+    fanoutTtlMs: [60_000, DELAY],
+    seenTtlMs: [120_000, DURATION],
+    pruneBackoffMs: [60_000, DELAY],
+    unsubscribeBackoffMs: [10_000, DELAY],
+    graftFloodMs: [10_000, DELAY],
+    prunePeers: [16, integers(0, MAX_COUNT)],
+    opportunisticTicks: [60, COUNT],
+    opportunisticPeers: [2, integers(0, MAX_COUNT)],
+    maxIHaves: [10, integers(0, MAX_COUNT)],
+    maxIHaveIds: [5000, integers(0, MAX_COUNT)],
+    followUpMs: [3000, DURATION],
+    dontWantBytes: [1024, integers(0, MAX_COUNT)],
+    maxDontWants: [512, integers(0, MAX_COUNT)],
+    dontWantTicks: [3, COUNT],
+    maxMessageBytes: [1024 * 1024, COUNT],
+    maxTopicLength: [256, COUNT],
+    maxTopicsPerPeer: [1024, COUNT],
+    maxSeenIds: [200_000, integers(2, MAX_COUNT)],
+    maxCachedBytes: [64 * 1024 * 1024, integers(0, MAX_COUNT)],
+    queueTtlMs: [60_000, DELAY],
+    maxQueuedBytes: [4 * 1024 * 1024, integers(0, MAX_COUNT)],
+    maxPendingValidations: [4096, integers(0, MAX_COUNT)],
+    refreshTicks: [0, integers(0, MAX_COUNT)],
+    announceDelayMs: [50, DELAY],
+    requestDelayMs: [300, DURATION],
+    requestRetryMs: [150, DURATION],
+    trees: [1024, integers(1, 65_536)],
+  })
   const { d, dLow, dHigh, dScore, dOut, historyGossip, historyLength } = options
-  if (dLow > d) throw new OptionError('gossipsub', 'dLow', dLow, `at most d, which is ${d}`)
-  if (dHigh < d) throw new OptionError('gossipsub', 'dHigh', dHigh, `at least d, which is ${d}`)
-  if (dScore > d) throw new OptionError('gossipsub', 'dScore', dScore, `at most d, which is ${d}`)
+  if (dLow > d) throw invalidOption('gossipsub.dLow', dLow, `at most d, which is ${d}`)
+  if (dHigh < d) throw invalidOption('gossipsub.dHigh', dHigh, `at least d, which is ${d}`)
+  if (dScore > d) throw invalidOption('gossipsub.dScore', dScore, `at most d, which is ${d}`)
   if (dOut > 0 && (dOut >= dLow || dOut > d / 2)) {
-    throw new OptionError('gossipsub', 'dOut', dOut, `less than dLow, which is ${dLow}, and at most half of d`)
+    throw invalidOption('gossipsub.dOut', dOut, `less than dLow, which is ${dLow}, and at most half of d`)
   }
   if (historyGossip > historyLength) {
-    throw new OptionError(
-      'gossipsub',
-      'historyGossip',
-      historyGossip,
-      `at most historyLength, which is ${historyLength}`,
-    )
+    throw invalidOption('gossipsub.historyGossip', historyGossip, `at most historyLength, which is ${historyLength}`)
   }
   return options
 }
@@ -230,3 +177,6 @@ export const GOSSIPSUB_MODES: GossipSubModes = {
   countHops: false,
   emitSelf: false,
 }
+
+/** The default {@link GossipSubOptions}. */
+export const GOSSIPSUB_DEFAULTS: GossipSubOptions = gossipSubOptions({})

@@ -1,4 +1,4 @@
-import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
+import { DELAY, DURATION, integers, numbers, resolveOptions } from 'hearsay-common'
 
 /**
  * Score parameters for one topic (libp2p/specs, gossipsub v1.1, "Peer scoring"). Decays are factors applied every
@@ -31,27 +31,6 @@ export interface TopicScoreOptions {
   /** P4: the squared number of invalid messages. Defaults: -1 and 0.3. */
   readonly invalidWeight: number
   readonly invalidDecay: number
-}
-
-/** The default {@link TopicScoreOptions}. */
-export const TOPIC_SCORE_DEFAULTS: TopicScoreOptions = {
-  topicWeight: 0.5,
-  timeInMeshWeight: 1,
-  timeInMeshQuantumMs: 1,
-  timeInMeshCap: 3600,
-  firstDeliveriesWeight: 1,
-  firstDeliveriesDecay: 0.5,
-  firstDeliveriesCap: 2000,
-  meshDeliveriesWeight: -1,
-  meshDeliveriesDecay: 0.5,
-  meshDeliveriesCap: 100,
-  meshDeliveriesThreshold: 20,
-  meshDeliveriesWindowMs: 10,
-  meshDeliveriesActivationMs: 5000,
-  meshFailureWeight: -1,
-  meshFailureDecay: 0.5,
-  invalidWeight: -1,
-  invalidDecay: 0.3,
 }
 
 /** Score parameters that apply across topics, and the score thresholds. The defaults are those of js-libp2p. */
@@ -87,84 +66,59 @@ export interface PeerScoreOptions {
   readonly opportunisticThreshold: number
 }
 
-/** The default {@link PeerScoreOptions}. */
-export const PEER_SCORE_DEFAULTS: PeerScoreOptions = {
-  topicScoreCap: 10,
-  applicationWeight: 10,
-  colocationWeight: -5,
-  colocationThreshold: 10,
-  behaviorWeight: -10,
-  behaviorThreshold: 0,
-  behaviorDecay: 0.2,
-  decayMs: 1000,
-  decayToZero: 0.1,
-  retainMs: 3_600_000,
-  maxRetained: 10_000,
-  gossipThreshold: -10,
-  publishThreshold: -50,
-  graylistThreshold: -80,
-  peerExchangeThreshold: 10,
-  opportunisticThreshold: 20,
-}
-
-const REWARD: NumberRange = { min: 0, max: 1e9 }
-const PENALTY: NumberRange = { min: -1e9, max: 0 }
-const DECAY: NumberRange = { min: 0, max: 1 }
-const MS: NumberRange = { min: 1, max: 2_147_483_647 }
-
-const TOPIC_LIMITS: { readonly [K in keyof TopicScoreOptions]: NumberRange } = {
-  topicWeight: REWARD,
-  timeInMeshWeight: REWARD,
-  timeInMeshQuantumMs: MS,
-  timeInMeshCap: REWARD,
-  firstDeliveriesWeight: REWARD,
-  firstDeliveriesDecay: DECAY,
-  firstDeliveriesCap: REWARD,
-  meshDeliveriesWeight: PENALTY,
-  meshDeliveriesDecay: DECAY,
-  meshDeliveriesCap: REWARD,
-  meshDeliveriesThreshold: REWARD,
-  meshDeliveriesWindowMs: { ...MS, min: 0 },
-  meshDeliveriesActivationMs: MS,
-  meshFailureWeight: PENALTY,
-  meshFailureDecay: DECAY,
-  invalidWeight: PENALTY,
-  invalidDecay: DECAY,
-}
-
-const PEER_LIMITS: { readonly [K in keyof PeerScoreOptions]: NumberRange } = {
-  topicScoreCap: REWARD,
-  applicationWeight: REWARD,
-  colocationWeight: PENALTY,
-  colocationThreshold: { min: 1, max: 1e9 },
-  behaviorWeight: PENALTY,
-  behaviorThreshold: REWARD,
-  behaviorDecay: DECAY,
-  decayMs: MS,
-  decayToZero: DECAY,
-  retainMs: { ...MS, min: 0 },
-  maxRetained: { min: 0, max: 1e7, integer: true },
-  gossipThreshold: PENALTY,
-  publishThreshold: PENALTY,
-  graylistThreshold: PENALTY,
-  peerExchangeThreshold: REWARD,
-  opportunisticThreshold: REWARD,
-}
+const REWARD = numbers(0, 1e9)
+const PENALTY = numbers(-1e9, 0)
+const DECAY = numbers(0, 1)
 
 /**
  * Merges overrides with the default topic score options and validates the result.
  *
- * @throws {OptionError} For the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option.
  */
 export function topicScoreOptions(overrides: Partial<TopicScoreOptions> = {}): TopicScoreOptions {
-  return resolveNumericOptions('gossipsub.topicScore', TOPIC_SCORE_DEFAULTS, TOPIC_LIMITS, overrides)
+  return resolveOptions<TopicScoreOptions>('gossipsub.topicScore', overrides, {
+    topicWeight: [0.5, REWARD],
+    timeInMeshWeight: [1, REWARD],
+    timeInMeshQuantumMs: [1, DURATION],
+    timeInMeshCap: [3600, REWARD],
+    firstDeliveriesWeight: [1, REWARD],
+    firstDeliveriesDecay: [0.5, DECAY],
+    firstDeliveriesCap: [2000, REWARD],
+    meshDeliveriesWeight: [-1, PENALTY],
+    meshDeliveriesDecay: [0.5, DECAY],
+    meshDeliveriesCap: [100, REWARD],
+    meshDeliveriesThreshold: [20, REWARD],
+    meshDeliveriesWindowMs: [10, DELAY],
+    meshDeliveriesActivationMs: [5000, DURATION],
+    meshFailureWeight: [-1, PENALTY],
+    meshFailureDecay: [0.5, DECAY],
+    invalidWeight: [-1, PENALTY],
+    invalidDecay: [0.3, DECAY],
+  })
 }
 
 /**
  * Merges overrides with the default peer score options and validates the result.
  *
- * @throws {OptionError} For the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option.
  */
 export function peerScoreOptions(overrides: Partial<PeerScoreOptions> = {}): PeerScoreOptions {
-  return resolveNumericOptions('gossipsub.score', PEER_SCORE_DEFAULTS, PEER_LIMITS, overrides)
+  return resolveOptions<PeerScoreOptions>('gossipsub.score', overrides, {
+    topicScoreCap: [10, REWARD],
+    applicationWeight: [10, REWARD],
+    colocationWeight: [-5, PENALTY],
+    colocationThreshold: [10, numbers(1, 1e9)],
+    behaviorWeight: [-10, PENALTY],
+    behaviorThreshold: [0, REWARD],
+    behaviorDecay: [0.2, DECAY],
+    decayMs: [1000, DURATION],
+    decayToZero: [0.1, DECAY],
+    retainMs: [3_600_000, DELAY],
+    maxRetained: [10_000, integers(0, 1e7)],
+    gossipThreshold: [-10, PENALTY],
+    publishThreshold: [-50, PENALTY],
+    graylistThreshold: [-80, PENALTY],
+    peerExchangeThreshold: [10, REWARD],
+    opportunisticThreshold: [20, REWARD],
+  })
 }

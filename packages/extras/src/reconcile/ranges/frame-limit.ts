@@ -1,4 +1,4 @@
-import { OptionError } from 'hearsay-common'
+import { invalidOption } from 'hearsay-common'
 
 /** Bytes reserved for the end of a message, as in the reference implementation. */
 const RESERVE = 200
@@ -8,10 +8,10 @@ const MIN_FRAME_BYTES = 4096
 export class FrameLimit {
   readonly #limit: number
 
-  /** @throws {OptionError} If the limit is below 4096, the reference implementation's minimum. */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if the limit is below 4096, the reference implementation's minimum. */
   constructor(bytes: number) {
     if (bytes !== 0 && !(bytes >= MIN_FRAME_BYTES))
-      throw new OptionError('ranges', 'frameBytes', bytes, `0, or at least ${MIN_FRAME_BYTES}`)
+      throw invalidOption('ranges.frameBytes', bytes, `0, or at least ${MIN_FRAME_BYTES}`)
     this.#limit = bytes === 0 ? Number.POSITIVE_INFINITY : bytes - RESERVE
   }
 

@@ -24,7 +24,7 @@ export class RangeInitiator implements Initiator {
 
   /**
    * @param frameBytes - Maximum message size in bytes, or 0 for no limit.
-   * @throws {OptionError} If the limit is below 4096.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the limit is below 4096.
    */
   constructor(set: ItemSet, frameBytes = 0) {
     this.#set = set
@@ -70,7 +70,7 @@ export class RangeResponder implements Responder {
 
   /**
    * @param frameBytes - Maximum message size in bytes, or 0 for no limit.
-   * @throws {OptionError} If the limit is below 4096.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the limit is below 4096.
    */
   constructor(set: ItemSet, frameBytes = 0) {
     this.#set = set

@@ -1,4 +1,4 @@
-import { resolveNumericOptions } from 'hearsay-common'
+import { integers, resolveOptions } from 'hearsay-common'
 import { eachId, type ItemSet, type ItemWatcher } from '../items/item-set.ts'
 import { ID_BYTES } from '../items/item.ts'
 import { ReconcileError } from '../reconcile-error.ts'
@@ -16,11 +16,6 @@ export interface CodedSetOptions {
   readonly changeLogSize: number
 }
 
-const DEFAULTS: CodedSetOptions = { maxSymbols: 262_144, changeLogSize: 16_384 }
-const LIMITS = {
-  maxSymbols: { min: 16, max: 0x1000000, integer: true },
-  changeLogSize: { min: 1, max: 0x1000000, integer: true },
-}
 /** The number of ids read from the set at a time. */
 const CHUNK = 4096
 
@@ -46,11 +41,14 @@ export class CodedSet implements ItemWatcher {
 
   /**
    * @param key - A 16-byte secret. An attacker who knows it can craft ids that make a reconciliation fail.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    * @throws {RangeError} If the key is not 16 bytes long.
    */
   constructor(set: ItemSet, key: Uint8Array, options: Partial<CodedSetOptions> = {}) {
-    const { maxSymbols, changeLogSize } = resolveNumericOptions('CodedSet', DEFAULTS, LIMITS, options)
+    const { maxSymbols, changeLogSize } = resolveOptions<CodedSetOptions>('CodedSet', options, {
+      maxSymbols: [262_144, integers(16, 0x1000000)],
+      changeLogSize: [16_384, integers(1, 0x1000000)],
+    })
     this.set = set
     this.key = key
     this.hasher = new SymbolHasher(key, ID_BYTES)

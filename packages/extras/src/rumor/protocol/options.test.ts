@@ -13,11 +13,11 @@ describe('rumorOptions', () => {
   })
 
   it.each<[Partial<RumorOptions>, string]>([
-    [{ mode: 'shout' as 'push' }, 'rumor.mode is shout, but must be one of push, pull, push-pull'],
+    [{ mode: 'shout' as 'push' }, 'rumor.mode is "shout", but must be one of push, pull, push-pull'],
     [{ k: 0 }, 'rumor.k is 0'],
     [{ fanout: 1.5 }, 'rumor.fanout is 1.5'],
-    [{ stop: 'infect-and-die' }, 'rumor.mode is push-pull, but must be push when'],
-    [{ stop: 'median-counter', mode: 'push' }, 'rumor.mode is push, but must be push-pull when'],
+    [{ stop: 'infect-and-die' }, 'rumor.mode is "push-pull", but must be push when'],
+    [{ stop: 'median-counter', mode: 'push' }, 'rumor.mode is "push", but must be push-pull when'],
     [{ maxRetainedBytes: 100 }, 'rumor.maxRetainedBytes is 100'],
     [{ cutOff: 1000 }, 'rumor.seenTtlMs is 120000, but must be at least twice'],
     [{ speed: 1 } as Partial<RumorOptions>, 'unknown rumor option "speed"'],

@@ -88,7 +88,7 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
   /**
    * @param sampler - Selects the peers to call.
    * @param shouldForward - Decides whether to spread a peer's rumor further. The rumor is delivered in either case.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
     env: Env<RumorMessage>,

@@ -1,4 +1,4 @@
-import { OptionError, randomFloat } from 'hearsay-common'
+import { invalidOption, randomFloat } from 'hearsay-common'
 import type { PeerId, PeerSampler } from 'hearsay/core'
 
 /** Options for {@link WeightedSampler}. */
@@ -27,7 +27,7 @@ export class WeightedSampler implements PeerSampler {
   /**
    * @param weightOf - Returns a peer's weight. Negative, infinite and NaN weights count as 0.
    * @param random - A uint32 source.
-   * @throws OptionError
+   * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(
     source: PeerSampler,
@@ -35,7 +35,7 @@ export class WeightedSampler implements PeerSampler {
     random: () => number,
     { floor = 0.2 }: WeightedOptions = {},
   ) {
-    if (!(floor >= 0 && floor <= 1)) throw new OptionError('weighted', 'floor', floor, 'a number from 0 to 1')
+    if (!(floor >= 0 && floor <= 1)) throw invalidOption('weighted.floor', floor, 'a number from 0 to 1')
     this.#source = source
     this.#weightOf = weightOf
     this.#random = random

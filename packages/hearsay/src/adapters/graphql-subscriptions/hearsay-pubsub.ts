@@ -1,10 +1,10 @@
 import { EventEmitter } from 'events'
 import type { PubSubEngine } from 'graphql-subscriptions'
-import { badOption, checkOptionTypes, checkString, HearsayError, isUint8Array } from 'hearsay-common'
+import { badOption, checkOptions, checkString, choices, HearsayError, isUint8Array, numbers } from 'hearsay-common'
 import { safely } from 'hearsay-common/io'
 import type { TopicsApi, Topic, TopicGap, TopicMessage } from '../../features/topics/index.ts'
 import { checkNode } from '../../plugin-api/check-node.ts'
-import { type Codec, type CodecName, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
+import { type Codec, CODEC, type CodecName, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
 import { decodeStructured, encodeStructured } from '../../plugin-api/structured-codec.ts'
 import { TriggerIterator } from './trigger-iterator.ts'
 
@@ -85,10 +85,8 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
   constructor(node: Pick<TopicsApi, 'topic'>, options: HearsayPubSubOptions = {}) {
     super()
     checkNode(node)
-    checkOptionTypes(options, { topic: ['string'], codec: ['string', 'object'], limit: ['number'], onGap: ['string'] })
+    checkOptions(options, { topic: 'string', codec: CODEC, limit: numbers(1), onGap: choices('throw', 'continue') })
     const { topic = 'graphql-subscriptions', codec = 'structured', limit = 1024, onGap = 'throw' } = options
-    if (!(limit >= 1)) throw badOption(`limit is ${limit}, but must be at least 1`)
-    if (!['throw', 'continue'].includes(onGap)) throw badOption(`onGap is "${onGap}", but must be throw or continue`)
     this.#codec = resolveCodec(codec)
     this.#limit = limit
     this.#throwsOnGap = onGap === 'throw'

@@ -1,4 +1,4 @@
-import { badOption, checkOptionTypes } from 'hearsay-common'
+import { badOption, checkOptions, choices } from 'hearsay-common'
 import { catalog } from '../../features/catalog/index.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { CatalogAddresses } from './catalog-addresses.ts'
@@ -37,9 +37,8 @@ export interface GrpcResolverOptions {
 export function grpcResolver(grpc: GrpcModule, options: GrpcResolverOptions = {}): Plugin {
   if (typeof (grpc as Partial<GrpcModule> | undefined)?.experimental?.registerResolver !== 'function')
     throw badOption(`the first argument must be the grpc-js module: import * as grpc from '@grpc/grpc-js'`)
-  checkOptionTypes(options, { scheme: ['string'], source: ['string'] })
+  checkOptions(options, { scheme: 'string', source: choices('tags', 'catalog') })
   const { scheme = 'hearsay', source: kind = 'tags' } = options
-  if (!['tags', 'catalog'].includes(kind)) throw badOption(`source is "${kind}", but must be "tags" or "catalog"`)
   if (!/^[a-z][a-z\d+.-]*$/.test(scheme) || ['dns', 'unix', 'ipv4', 'ipv6'].includes(scheme))
     throw badOption(`scheme is "${scheme}", but must be a lowercase URI scheme that grpc-js does not use itself`)
   return {

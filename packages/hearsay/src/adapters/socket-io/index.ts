@@ -1,4 +1,4 @@
-import { badOption, checkDelay, checkOptionTypes, HearsayError, WarningRateLimiter } from 'hearsay-common'
+import { badOption, checkOptions, HearsayError, matching, TIMEOUT, WarningRateLimiter } from 'hearsay-common'
 import type { Adapter } from 'socket.io-adapter'
 import type { TopicGap } from '../../features/topics/index.ts'
 import { HearsayAdapter } from './adapter.ts'
@@ -48,15 +48,13 @@ const channels = new WeakMap<AdapterNode, Map<string, Channel>>()
 export function createAdapter(node: AdapterNode, options: AdapterOptions = {}): (nsp: unknown) => Adapter {
   if (typeof (node as Partial<AdapterNode> | null | undefined)?.topic !== 'function')
     throw badOption('the first argument of createAdapter() must be a node: await createNode()')
-  checkOptionTypes(options, {
-    key: ['string'],
-    requestsTimeout: ['number'],
-    onGap: ['function'],
-    onError: ['function'],
+  checkOptions(options, {
+    key: matching(/^[\w.:/#-]{1,64}$/, '1 to 64 letters, digits and "._:/#-"'),
+    requestsTimeout: TIMEOUT,
+    onGap: 'function',
+    onError: 'function',
   })
   const { key = 'socket.io', requestsTimeout = 5000, onGap = warnOfGap, onError = warnOfError } = options
-  checkDelay('requestsTimeout', requestsTimeout)
-  if (!/^[\w.:/#-]{1,64}$/.test(key)) throw badOption('key must be 1 to 64 letters, digits and "._:/#-"')
   const byKey = channels.get(node) ?? new Map<string, Channel>()
   const channel = byKey.get(key) ?? new Channel(node, key, { onGap, onError })
   channels.set(node, byKey.set(key, channel))

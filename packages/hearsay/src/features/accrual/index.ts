@@ -48,7 +48,7 @@ export interface AccrualApi {
 /**
  * The default plugin for phi accrual failure detection. It does nothing without options.
  *
- * @throws {OptionError} If an option is invalid.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  */
 export function accrual(
   options?: Overrides<AccrualOptions>,

@@ -1,4 +1,4 @@
-import { badOption, checkName, checkOptionTypes, HearsayError, type NodeWarning } from 'hearsay-common'
+import { badOption, checkName, checkOptions, HearsayError, type NodeWarning, SIGNAL } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { guarded, memberOf } from '../../plugin-api/context.ts'
@@ -72,7 +72,7 @@ export class Gauges implements GaugeHost {
   open(name: string, options: GaugeOptions): Gauge {
     this.#context.assertOpen()
     checkName('gauge', name)
-    checkOptionTypes(options, { by: ['string'], signal: ['object'] })
+    checkOptions(options, { by: 'string', signal: SIGNAL })
     const { by, signal } = options
     if (by !== undefined) checkGroupBy(this.#attributes, by)
     if (signal?.aborted === true)

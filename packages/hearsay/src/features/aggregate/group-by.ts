@@ -19,7 +19,7 @@ export function groupName({ region, zone, tags }: GroupAttributes, by: string): 
 
 /** @throws {HearsayError} `ERR_BAD_OPTION` if `by` is invalid, or this node can never have such a group. */
 export function checkGroupBy(self: GroupAttributes, by: string): void {
-  if (by.startsWith(TAG_PREFIX)) return checkName('tag', by.slice(TAG_PREFIX.length))
+  if (by.startsWith(TAG_PREFIX)) return void checkName('tag', by.slice(TAG_PREFIX.length))
   if (by !== 'region' && by !== 'zone')
     throw badOption(`option "by" is "${by}", but must be "region", "zone" or a tag, such as "tag:rack"`)
   if (groupName(self, by) === undefined)

@@ -1,4 +1,4 @@
-import { checkNames } from 'hearsay-common'
+import { checkOptions } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
 import type { Gauge, GaugeOptions } from './gauge.ts'
 import { type AggregationSettings, Gauges } from './gauges.ts'
@@ -37,14 +37,14 @@ export interface AggregateApi {
 /**
  * Adds aggregates of numeric gauges, across the cluster or by group. It is a default plugin.
  *
- * @throws {OptionError} If a setting is invalid.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if a setting is invalid.
  * @example
  * function setup(context: PluginContext): void {
  *   context.use(aggregate()).aggregate('load').set(0.7)
  * }
  */
 export function aggregate(settings: AggregationSettings = {}): Plugin<AggregateApi> {
-  checkNames('aggregation', settings, ['periodMs', 'cycles'])
+  checkOptions(settings, { periodMs: 'number', cycles: 'number' }, 'aggregation')
   const { periodMs, cycles } = aggregationOptions(settings)
   return {
     name: 'aggregate',

@@ -1,4 +1,4 @@
-import { badOption, checkOptionTypes } from 'hearsay-common'
+import { badOption, checkName, checkOptions, positiveNumbers } from 'hearsay-common'
 import type { RuntimeEvent } from '../../core/event.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { watchIncompatible } from '../../plugin-api/context.ts'
@@ -7,7 +7,7 @@ import { ring } from '../ring/index.ts'
 import type { Cache, CacheApi, CacheOptions, CachePluginOptions, CachePluginStats, CacheGapReason } from './api.ts'
 import { searchForMembers } from './member-search.ts'
 import { type CacheControl, type CacheOwner, describeRedisBacklog, OpenCache } from './open-cache.ts'
-import { checkCacheOptions, checkDuration } from './options.ts'
+import { CACHE_RULES } from './options.ts'
 import { Invalidations } from './protocol/invalidations.ts'
 import { INVALIDATION_PROTOCOL } from './protocol/messages.ts'
 
@@ -29,9 +29,7 @@ const FINAL_WAIT_MS = 1000
  * await users.invalidateTag('team:7')
  */
 export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never, { readonly cache: CachePluginStats }> {
-  checkOptionTypes(options, { failedTimeoutMs: ['number'] })
-  const { failedTimeoutMs = 300_000 } = options
-  checkDuration('failedTimeoutMs', failedTimeoutMs)
+  const { failedTimeoutMs = 300_000 } = checkOptions(options, { failedTimeoutMs: positiveNumbers() })
   return {
     name: 'cache',
     setup(context) {
@@ -142,7 +140,8 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
       return {
         cache<T>(name: string, cacheOptions: CacheOptions<T> = {}): Cache<T> {
           context.assertOpen()
-          checkCacheOptions(name, cacheOptions)
+          checkName('cache', name, 90)
+          checkOptions(cacheOptions, CACHE_RULES)
           if (caches.has(name))
             throw badOption(`cache "${name}" is already open on this node: share it, or close it first`)
           const opened = new OpenCache<T>(owner, name, cacheOptions)

@@ -1,12 +1,13 @@
 import {
   badOption,
-  checkDelay,
-  checkOptionTypes,
+  checkOptions,
   checkString,
   decodeUtf8,
   encodeUtf8,
   HearsayError,
   sameBytes,
+  SIGNAL,
+  WAIT_RULES,
 } from 'hearsay-common'
 import type { MountedProtocol } from '../../node/plugin.ts'
 import type { Context } from '../../plugin-api/context.ts'
@@ -30,7 +31,7 @@ import type { CatalogGossip } from './protocol/catalog-gossip.ts'
 import { entryBytes, type OwnerState } from './protocol/owner-state.ts'
 import { type CatalogEvent, MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './protocol/protocol.ts'
 import { checkIdentifier, toNode, toService } from './records.ts'
-import { checkQuery, selectInstances } from './select.ts'
+import { QUERY_RULES, selectInstances } from './select.ts'
 import { Watches } from './watches.ts'
 
 /** How long a restarting node stays up, so that its announcement arrives before the news that it has left. */
@@ -137,13 +138,12 @@ export class NodeCatalog implements Catalog {
   }
 
   updateNode(update: NodeUpdate): void {
-    const object = ['object'] as const
-    checkOptionTypes(update, {
-      id: ['string'],
-      address: ['string'],
-      meta: object,
-      taggedAddresses: object,
-      checks: ['array'],
+    checkOptions(update, {
+      id: 'string',
+      address: 'string',
+      meta: 'object',
+      taggedAddresses: 'object',
+      checks: 'array',
     })
     const { node } = this.#context
     const record = this.#own(keyOf(node.name))
@@ -153,7 +153,7 @@ export class NodeCatalog implements Catalog {
   }
 
   registerNode(external: ExternalNode, options: { readonly gossip?: boolean | undefined } = {}): void {
-    checkOptionTypes(options, { gossip: ['boolean'] })
+    checkOptions(options, { gossip: 'boolean' })
     const { services: registrations = [], ...description } = { ...external }
     if (!Array.isArray(registrations)) throw badOption('option "services" must be an array')
     const node = toNode(description)
@@ -184,7 +184,7 @@ export class NodeCatalog implements Catalog {
   }
 
   announceRestart(options: { readonly keepServices?: boolean | undefined } = {}): void {
-    checkOptionTypes(options, { keepServices: ['boolean'] })
+    checkOptions(options, { keepServices: 'boolean' })
     this.#context.assertOpen()
     this.#restart.isAnnounced = true
     const isKept = options.keepServices !== false && this.#policy.graceMs > 0
@@ -194,9 +194,7 @@ export class NodeCatalog implements Catalog {
   }
 
   async ready(options: Pick<DiscoverOptions, 'timeoutMs' | 'signal'> = {}): Promise<void> {
-    checkOptionTypes(options, { timeoutMs: ['number'], signal: ['object'] })
-    const { timeoutMs = 10_000, signal } = options
-    checkDelay('timeoutMs', timeoutMs)
+    const { timeoutMs = 10_000, signal } = checkOptions(options, WAIT_RULES)
     this.#context.assertOpen()
     if (this.isReady && signal?.aborted !== true) return
     const operation = new Operation(this.#context.host, signal)
@@ -214,14 +212,14 @@ export class NodeCatalog implements Catalog {
 
   async discover(name: string, options: DiscoverOptions = {}): Promise<readonly ServiceInstance[]> {
     checkString('a service name', name)
-    checkQuery(options, { timeoutMs: ['number'], signal: ['object'] })
+    checkOptions(options, { ...QUERY_RULES, ...WAIT_RULES })
     await this.ready({ timeoutMs: options.timeoutMs, signal: options.signal })
     return this.#select(name, options)
   }
 
   watch(name: string, options: WatchOptions = {}): AsyncIterableIterator<readonly ServiceInstance[]> {
     checkString('a service name', name)
-    checkQuery(options, { signal: ['object'] })
+    checkOptions(options, { ...QUERY_RULES, signal: SIGNAL })
     this.#context.assertOpen()
     const query = { ...options, tags: [...(options.tags ?? [])] }
     return this.#watches.open(name, () => this.#select(name, query), options.signal)

@@ -1,4 +1,4 @@
-import { badOption, checkOptionTypes } from 'hearsay-common'
+import { checkOptions } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
 import { serf } from '../serf/index.ts'
 import type { CatalogApi, CatalogOptions, CatalogStats } from './api.ts'
@@ -7,10 +7,10 @@ import { checkGrace } from './entries.ts'
 import { Listing } from './listing.ts'
 import { CatalogGossip } from './protocol/catalog-gossip.ts'
 import { CATALOG_PROTOCOL } from './protocol/protocol.ts'
-import { DATACENTER_NAME } from './records.ts'
+import { DATACENTER } from './records.ts'
 
 export type * from './api.ts'
-export { DATACENTER_NAME, NODE_DESCRIPTION, SERVICE } from './records.ts'
+export { DATACENTER, DATACENTER_NAME, NODE_DESCRIPTION, SERVICE } from './records.ts'
 export { selectInstances } from './select.ts'
 export { CatalogTable } from './table.ts'
 
@@ -25,10 +25,8 @@ export { CatalogTable } from './table.ts'
  * console.log(await node.catalog.discover('orders'))
  */
 export function catalog(options: CatalogOptions = {}): Plugin<CatalogApi, never, { readonly catalog: CatalogStats }> {
-  checkOptionTypes(options, { datacenter: ['string'], restartGraceMs: ['number'], bootId: ['string'] })
+  checkOptions(options, { datacenter: DATACENTER, restartGraceMs: 'number', bootId: 'string' })
   const { datacenter = 'dc1', restartGraceMs = 15_000, bootId } = options
-  if (!DATACENTER_NAME.test(datacenter))
-    throw badOption(`datacenter is "${datacenter}", but must be 1 to 63 lowercase letters, digits, "-" and "_"`)
   const graceMs = checkGrace(restartGraceMs)
   return {
     name: 'catalog',

@@ -1,9 +1,11 @@
 import {
   badOption,
-  checkOptionTypes,
+  checkOptions,
   checkString,
+  type Constraint,
   errorMessage,
   hasLoneSurrogate,
+  matching,
   utf8Length,
   WireError,
 } from 'hearsay-common'
@@ -25,6 +27,8 @@ const MAX_PAIRS = 64
 
 /** The valid names of datacenters. */
 export const DATACENTER_NAME: RegExp = /^[a-z0-9_-]{1,63}$/
+/** The rule for an option that names a datacenter. */
+export const DATACENTER: Constraint = matching(DATACENTER_NAME, '1 to 63 lowercase letters, digits, "-" and "_"')
 
 /** Returns the worst status of some checks, or `passing` if there are none. */
 export function worstStatus(checks: readonly { readonly status: HealthStatus }[]): HealthStatus {
@@ -49,21 +53,21 @@ export function checkIdentifier(what: string, name: string): string {
  * @throws {HearsayError} `ERR_BAD_OPTION`
  */
 export function toService(input: ServiceRegistration): Service {
-  checkOptionTypes(input, {
-    name: ['string'],
-    id: ['string'],
-    address: ['string'],
-    port: ['number'],
-    tags: ['array'],
-    meta: ['object'],
-    weights: ['object'],
-    taggedAddresses: ['object'],
-    enableTagOverride: ['boolean'],
-    replicate: ['boolean'],
-    checks: ['array'],
+  checkOptions(input, {
+    name: 'string',
+    id: 'string',
+    address: 'string',
+    port: 'number',
+    tags: 'array',
+    meta: 'object',
+    weights: 'object',
+    taggedAddresses: 'object',
+    enableTagOverride: 'boolean',
+    replicate: 'boolean',
+    checks: 'array',
   })
   const { name, id = name, tags = [], weights = { passing: 1, warning: 1 } } = input
-  checkOptionTypes(weights, { passing: ['number'], warning: ['number'] })
+  checkOptions(weights, { passing: 'number', warning: 'number' })
   return Object.freeze({
     name: checkIdentifier('a service name', name),
     id: checkIdentifier('a service id', id),
@@ -75,7 +79,7 @@ export function toService(input: ServiceRegistration): Service {
       warning: uint16('weights.warning', weights.warning),
     }),
     taggedAddresses: pairs('taggedAddresses', input.taggedAddresses, (_what, endpoint) => {
-      checkOptionTypes(endpoint, { address: ['string'], port: ['number'] })
+      checkOptions(endpoint, { address: 'string', port: 'number' })
       return Object.freeze(toEndpoint(endpoint))
     }),
     enableTagOverride: input.enableTagOverride ?? false,
@@ -90,13 +94,13 @@ export function toService(input: ServiceRegistration): Service {
  * @throws {HearsayError} `ERR_BAD_OPTION`
  */
 export function toNode(input: NodeUpdate & { readonly name: string }): NodeDescription {
-  checkOptionTypes(input, {
-    name: ['string'],
-    id: ['string'],
-    address: ['string'],
-    meta: ['object'],
-    taggedAddresses: ['object'],
-    checks: ['array'],
+  checkOptions(input, {
+    name: 'string',
+    id: 'string',
+    address: 'string',
+    meta: 'object',
+    taggedAddresses: 'object',
+    checks: 'array',
   })
   return Object.freeze({
     name: checkNodeName(input.name),
@@ -129,8 +133,8 @@ function jsonField<T>(validate: (value: T) => T): Field<T> {
 
 function toChecks(inputs: readonly HealthCheckInput[] = []): readonly HealthCheck[] {
   const checks = Array.from(inputs, (input) => {
-    const string = ['string'] as const
-    checkOptionTypes(input, { id: string, name: string, status: string, output: string, notes: string, type: string })
+    const string = 'string'
+    checkOptions(input, { id: string, name: string, status: string, output: string, notes: string, type: string })
     const { id, name = id, status, output = '', notes = '', type = '' } = input
     if (!STATUSES.includes(status)) throw badOption(`status is "${status}", but must be ${STATUSES.join(', ')}`)
     if (text('a check id', id) === '') throw badOption('a check id must not be empty')

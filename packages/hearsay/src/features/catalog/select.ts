@@ -1,19 +1,8 @@
-import { checkOptionTypes, checkString, type OptionTypes } from 'hearsay-common'
+import { type Rules, STRINGS } from 'hearsay-common'
 import type { InstanceQuery, ServiceInstance } from './api.ts'
 
-/**
- * Validates a query, together with the caller's other options.
- *
- * @throws {HearsayError} `ERR_BAD_OPTION`
- */
-export function checkQuery<Options extends InstanceQuery>(
-  options: Options,
-  others: OptionTypes<Omit<Options, keyof InstanceQuery>>,
-): void {
-  const types = { tags: ['array'], passing: ['boolean'], near: ['boolean', 'string'], ...others }
-  checkOptionTypes(options, types as unknown as OptionTypes<Options>)
-  for (const tag of options.tags ?? []) checkString('a tag', tag)
-}
+/** The rules for an {@link InstanceQuery}. */
+export const QUERY_RULES: Rules<InstanceQuery> = { tags: STRINGS, passing: 'boolean', near: ['boolean', 'string'] }
 
 /**
  * Filters and orders instances. Those without an estimate of the round-trip time come last.

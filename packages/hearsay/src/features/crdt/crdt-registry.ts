@@ -1,4 +1,4 @@
-import { badOption, checkName, checkOptionTypes, HearsayError } from 'hearsay-common'
+import { badOption, checkName, checkOptions, HearsayError, SIGNAL } from 'hearsay-common'
 import { forkSignal } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { Drain } from '../../node/leave.ts'
@@ -153,7 +153,7 @@ export class CrdtRegistry {
     checkName('value', name)
     if (typeof type !== 'function' || typeof type.kind !== 'string' || typeof type.State !== 'function')
       throw badOption('the type of a value must be a CRDT class, such as GCounter')
-    checkOptionTypes<CrdtOptions & Partial<DurableCrdtOptions>>(options, { signal: ['object'], durable: ['string'] })
+    checkOptions<CrdtOptions & Partial<DurableCrdtOptions>>(options, { signal: SIGNAL, durable: 'string' })
     if (options.signal?.aborted === true)
       throw new HearsayError('ERR_ABORTED', `cannot open value "${name}": the signal is already aborted`)
   }

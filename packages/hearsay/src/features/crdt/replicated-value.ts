@@ -1,8 +1,8 @@
 import { EventEmitter } from 'events'
-import { checkDelay, checkOptionTypes, checkSignalOption, HearsayError } from 'hearsay-common'
+import { checkOptions, HearsayError, SIGNAL, WAIT_RULES } from 'hearsay-common'
 import { safely } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
-import { checkLeaveOptions, type LeaveOptions, type LeaveResult, type UnconfirmedState } from '../../node/leave.ts'
+import type { LeaveOptions, LeaveResult, UnconfirmedState } from '../../node/leave.ts'
 import { Iterators } from '../../plugin-api/iterators.ts'
 import { PendingOperations } from '../../plugin-api/pending-operations.ts'
 import { PendingTakes } from './pending-takes.ts'
@@ -128,7 +128,7 @@ export class ReplicatedValue<Api>
    * await likes.flush()
    */
   async flush(options: CrdtOptions = {}): Promise<void> {
-    const { signal } = checkSignalOption(options)
+    const { signal } = checkOptions(options, { signal: SIGNAL })
     this.#assertOpen()
     await this.#flushes.run(() => this.#owner.flush(), signal)
   }
@@ -150,8 +150,7 @@ export class ReplicatedValue<Api>
     amount = 1,
     options: TakeOptions = {},
   ): Promise<EscrowResult> {
-    checkOptionTypes(options, { timeoutMs: ['number'], signal: ['object'] })
-    checkDelay('timeoutMs', options.timeoutMs)
+    checkOptions(options, WAIT_RULES)
     const value: unknown = this.value
     if (!(value instanceof Escrow))
       throw new HearsayError('ERR_UNSUPPORTED', `take() needs a Stock or a BoundedCounter, which "${this.name}" is not`)
@@ -166,7 +165,7 @@ export class ReplicatedValue<Api>
    * for await (const counter of likes.changes()) console.log(counter.value)
    */
   changes(options: CrdtOptions = {}): AsyncIterableIterator<Api> {
-    return this.#iterators.open({ limit: 1, ...checkSignalOption(options) })
+    return this.#iterators.open({ limit: 1, ...checkOptions(options, { signal: SIGNAL }) })
   }
 
   /**
@@ -180,7 +179,7 @@ export class ReplicatedValue<Api>
    * const { unconfirmed } = await likes.close()
    */
   async close(options: LeaveOptions = {}): Promise<LeaveResult> {
-    checkLeaveOptions(options)
+    checkOptions(options, WAIT_RULES)
     if (!this.#isClosed) {
       this.#isClosed = true
       this.#signal?.removeEventListener('abort', this.#close)

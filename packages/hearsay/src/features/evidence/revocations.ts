@@ -1,4 +1,4 @@
-import { checkOptionTypes, checkString, errorMessage, HearsayError } from 'hearsay-common'
+import { checkOptions, checkString, errorMessage, HearsayError } from 'hearsay-common'
 import { formatPublicKey } from '../../node/identity.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { Trust } from '../../node/trust.ts'
@@ -66,7 +66,7 @@ export class Revocations {
   async submit(target: string, options: { readonly operatorKey?: string | undefined }): Promise<Revocation> {
     const { node, host } = this.#context
     this.#context.assertOpen()
-    checkOptionTypes(options, { operatorKey: ['string'] })
+    checkOptions(options, { operatorKey: 'string' })
     const { operatorKey } = options
     const isSigned = checkString('the target of revoke()', target).trimStart().startsWith(PREFIXES.revocation)
     const text = isSigned || operatorKey === undefined ? target : this.#sign(target, operatorKey)

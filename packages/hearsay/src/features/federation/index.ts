@@ -1,4 +1,13 @@
-import { badOption, checkName, checkSignalOption, checkText, HearsayError, payloadBytes } from 'hearsay-common'
+import {
+  badOption,
+  checkName,
+  checkOptions,
+  checkText,
+  HearsayError,
+  payloadBytes,
+  SIGNAL,
+  WAIT_RULES,
+} from 'hearsay-common'
 import { BoundedStream, Waiters } from 'hearsay-common/io'
 import type { Plugin } from '../../node/plugin.ts'
 import type { Context } from '../../plugin-api/context.ts'
@@ -14,7 +23,7 @@ import type {
 } from './api.ts'
 import { lookUp } from './failover.ts'
 import { Gateway } from './gateway.ts'
-import { CALL_TYPES, checkDatacenter, checkQuery, timeoutOf, timingOf } from './options.ts'
+import { checkDatacenter, checkQuery, timeoutOf, timingOf } from './options.ts'
 import { RemoteCatalogs } from './remote-catalogs.ts'
 import { CALL, METHODS, OUTCOME } from './wire.ts'
 
@@ -127,7 +136,7 @@ function lookups(context: Context, catalog: Catalog, remote: RemoteCatalogs): Om
   return {
     async datacenters(options = {}) {
       context.assertOpen()
-      const listed = await remote.list(timeoutOf(options, CALL_TYPES), options.signal)
+      const listed = await remote.list(timeoutOf(options, WAIT_RULES), options.signal)
       if (listed[0]?.state !== 'syncing') return listed
       throw new HearsayError('ERR_NOT_CAUGHT_UP', 'the gateway may not know all datacenters yet: check its WAN seeds')
     },
@@ -160,14 +169,14 @@ function lookups(context: Context, catalog: Catalog, remote: RemoteCatalogs): Om
         const imports = known?.map(({ name, state }) => importOf(name, state === 'expired'))
         return imports?.sort((a, b) => (a.name < b.name ? -1 : 1))
       }
-      return follow('', checkSignalOption(options).signal, read, (imports) =>
+      return follow('', checkOptions(options, { signal: SIGNAL }).signal, read, (imports) =>
         imports.flatMap(({ name, state, services }) => [name, state, services]),
       )
     },
     async replica(datacenter, name, options = {}) {
       checkDatacenter(datacenter)
       checkText('service name', name, 255)
-      const timeoutMs = timeoutOf(options, CALL_TYPES)
+      const timeoutMs = timeoutOf(options, WAIT_RULES)
       const { signal } = options
       const scope = { datacenter, service: name.toLowerCase(), isReplicated: true }
       const mirror = await first(scope.service, timeoutMs, signal, () => {
@@ -198,7 +207,7 @@ function requests(
       context.assertOpen()
       checkDatacenter(datacenter)
       checkName('method', method)
-      const timeoutMs = timeoutOf(options, { ...CALL_TYPES, idempotent: ['boolean'] })
+      const timeoutMs = timeoutOf(options, { ...WAIT_RULES, idempotent: ['boolean'] })
       const { signal, idempotent = false } = options
       const payload = payloadBytes(content)
       if (payload.length > MAX_REQUEST_BYTES)

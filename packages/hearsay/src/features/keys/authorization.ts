@@ -15,7 +15,7 @@ export const GRANT_MS = 600_000
 /** Distinguishes a key's fingerprint from the key itself. */
 export const FINGERPRINT: RegExp = /^[\da-f]{8}$/
 /** The JavaScript types of {@link KeyChangeOptions}. */
-export const CHANGE_OPTION_TYPES = { signal: ['object'], operatorKey: ['string'], authorization: ['string'] } as const
+export const CHANGE_OPTION_RULES = { signal: ['object'], operatorKey: ['string'], authorization: ['string'] } as const
 const PURPOSE = 'key change'
 
 /**

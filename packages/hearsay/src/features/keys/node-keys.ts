@@ -1,9 +1,9 @@
-import { badOption, checkOptionTypes, HearsayError } from 'hearsay-common'
+import { checkOptions, HearsayError, numbers, SIGNAL } from 'hearsay-common'
 import type { KeyResponse } from '../../codec/index.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
 import { fingerprint, hasKey, type KeyInput, parseKey } from '../../transport/keyring.ts'
-import { authorize, CHANGE_OPTION_TYPES, FINGERPRINT } from './authorization.ts'
+import { authorize, CHANGE_OPTION_RULES, FINGERPRINT } from './authorization.ts'
 import { handOverDeprecation } from './deprecation-handover.ts'
 import type {
   KeyChangeOptions,
@@ -75,7 +75,7 @@ export class NodeKeys {
    * const { keys, primaryKeys } = await node.keys.list()
    */
   async list(options: ListKeysOptions = {}): Promise<KeyReport> {
-    checkOptionTypes(options, { reveal: ['boolean'], signal: ['object'] })
+    checkOptions(options, { reveal: 'boolean', signal: SIGNAL })
     const { reveal = false, signal } = options
     this.#assertEncrypted()
     return toReport(this.#context, await this.#client.send('list', undefined, signalOption(signal)), reveal)
@@ -146,10 +146,11 @@ export class NodeKeys {
   async *rotate(options: RotateOptions = {}): AsyncGenerator<RotationStep, void, undefined> {
     const context = this.#context
     const keyringManager = this.#assertEncrypted()
-    checkOptionTypes(options, { key: ['string', 'object'], keepMs: ['number'], ...CHANGE_OPTION_TYPES })
-    const { keepMs = 0 } = options
-    if (!(keepMs >= 0 && keepMs <= Number.MAX_SAFE_INTEGER))
-      throw badOption(`keepMs is ${keepMs}, but must be a finite number from 0`)
+    checkOptions(options, {
+      key: ['string', 'object'],
+      keepMs: numbers(0, Number.MAX_SAFE_INTEGER),
+      ...CHANGE_OPTION_RULES,
+    })
     if (this.#isRotating) throw new HearsayError('ERR_BUSY', `node ${context.node.name} is already rotating the key`)
     this.#isRotating = true
     try {
@@ -164,7 +165,7 @@ export class NodeKeys {
 
   /** Validates the options of a change, and returns those of its requests. */
   #request(operation: 'install' | 'use' | 'remove', key: KeyInput, options: KeyChangeOptions): KeyChangeOptions {
-    checkOptionTypes(options, CHANGE_OPTION_TYPES)
+    checkOptions(options, CHANGE_OPTION_RULES)
     this.#assertEncrypted()
     return { ...signalOption(options.signal), authorization: authorize(this.#context, operation, key, options) }
   }
@@ -220,7 +221,7 @@ function toReport(context: PluginContext, responses: KeyResponses, reveal = fals
 }
 
 function countByName(names: readonly string[]): Record<string, number> {
-  const numbers = new Map<string, number>()
-  for (const name of names) numbers.set(name, (numbers.get(name) ?? 0) + 1)
-  return Object.fromEntries([...numbers].toSorted(([, a], [, b]) => b - a))
+  const counts = new Map<string, number>()
+  for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1)
+  return Object.fromEntries([...counts].toSorted(([, a], [, b]) => b - a))
 }

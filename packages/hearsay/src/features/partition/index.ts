@@ -29,7 +29,7 @@ export interface PartitionApi {
 /**
  * The default plugin for partition detection. It does nothing without settings.
  *
- * @throws {OptionError} If a setting is invalid.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if a setting is invalid.
  * @example
  * function setup(context: PluginContext): void {
  *   console.log(context.use(partition()).partition?.mayWrite)
@@ -39,3 +39,5 @@ export function partition(settings?: PartitionSettings): Plugin<PartitionApi, Pa
   const options = settings && partitionOptions(settings)
   return { name: 'partition', setup: (context) => ({ partition: options && new Partition(context, options) }) }
 }
+
+export { POLICY } from './protocol/options.ts'

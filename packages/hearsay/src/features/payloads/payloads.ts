@@ -1,4 +1,14 @@
-import { badOption, checkOptionTypes, checkString, HearsayError, isUint8Array, type OptionTypes } from 'hearsay-common'
+import {
+  badOption,
+  checkOptions,
+  checkString,
+  HearsayError,
+  isUint8Array,
+  numbers,
+  positiveNumbers,
+  type Rules,
+  SIGNAL,
+} from 'hearsay-common'
 import { sha256 } from '../../core/sha256.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { guarded, nameOf } from '../../plugin-api/context.ts'
@@ -19,7 +29,7 @@ import { createManifest, MAX_BYTES, payloadId } from './protocol/manifest.ts'
 import { PAYLOADS_PROTOCOL } from './protocol/protocol.ts'
 import type { SharedPayload } from './shared-payload.ts'
 
-const SHARE_OPTION_TYPES: OptionTypes<ShareOptions> = { signal: ['object'], onProgress: ['function'] }
+const SHARE_OPTION_RULES: Rules<ShareOptions> = { signal: SIGNAL, onProgress: 'function' }
 /** How much is hashed again to answer one request of a leaving member, which cannot wait for a very large file. */
 const MAX_REHASHED_BYTES = 64 * 1024 * 1024
 
@@ -70,7 +80,7 @@ export class Payloads {
 
   async share(source: string | Uint8Array, options: ShareOptions): Promise<SharedPayload> {
     if (!isUint8Array(source)) checkPath(source)
-    checkOptionTypes(options, SHARE_OPTION_TYPES)
+    checkOptions(options, SHARE_OPTION_RULES)
     return this.#run(options.signal, async (operation) => {
       const { files } = this.#context.host
       const content =
@@ -230,10 +240,7 @@ function checkFetch(id: string, path: string, options: FetchOptions): void {
   if (!isPayloadId(checkString('a payload id', id)))
     throw badOption(`invalid payload id "${id}": expected 64 lower-case hexadecimal digits`)
   checkPath(path)
-  checkOptionTypes(options, { ...SHARE_OPTION_TYPES, idleTimeoutMs: ['number'], maxBytes: ['number'] })
-  const { idleTimeoutMs = 1, maxBytes = 0 } = options
-  if (!(idleTimeoutMs > 0)) throw badOption(`idleTimeoutMs is ${idleTimeoutMs}, but must be greater than 0`)
-  if (!(maxBytes >= 0)) throw badOption(`maxBytes is ${maxBytes}, but must be at least 0`)
+  checkOptions(options, { ...SHARE_OPTION_RULES, idleTimeoutMs: positiveNumbers(), maxBytes: numbers(0) })
 }
 
 /** Other errors, such as a target that is a folder, are the caller's. */

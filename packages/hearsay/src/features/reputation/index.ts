@@ -18,7 +18,7 @@ export interface ReputationApi {
 /**
  * The default plugin that quarantines members that send invalid messages. With `false`, only an operator can do that.
  *
- * @throws {OptionError} If a setting is invalid.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if a setting is invalid.
  * @example
  * function setup(context: PluginContext): void {
  *   context.use(reputation()).reputation.report('web-3', 'orders', 'reject')

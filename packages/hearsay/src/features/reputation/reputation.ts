@@ -1,4 +1,4 @@
-import { badOption, checkDelay, checkOptionTypes, checkString, checkText, HearsayError } from 'hearsay-common'
+import { badOption, checkOptions, checkString, checkText, HearsayError, TIMEOUT } from 'hearsay-common'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { Finding } from '../../transport/ports.ts'
 import type { QuarantinedMember, ReportOutcome, ReputationEvent, ReputationReport, ReputationStats } from './api.ts'
@@ -128,9 +128,8 @@ export class Reputation {
   quarantine(name: string, options: { durationMs?: number | undefined; reason?: string | undefined } = {}): void {
     const { node } = this.#context
     this.#context.assertOpen()
-    checkOptionTypes(options, { durationMs: ['number'], reason: ['string'] })
+    checkOptions(options, { durationMs: TIMEOUT, reason: 'string' })
     const { durationMs = this.#options.maxDurationMs, reason = 'requested by an operator' } = options
-    checkDelay('durationMs', durationMs)
     checkText('reason', reason, MAX_TEXT)
     if (name === node.name) throw badOption(`${name} cannot quarantine itself: do that on the other members`)
     if (node.member(name) === undefined) throw new HearsayError('ERR_NO_SUCH_MEMBER', `no member is named "${name}"`)

@@ -1,8 +1,7 @@
-import { checkDelay, checkOptionTypes, decodeUtf8, HearsayError } from 'hearsay-common'
+import { checkOptions, decodeUtf8, HearsayError, integers, WAIT_RULES } from 'hearsay-common'
 import type { Waiters } from 'hearsay-common/io'
 import type { RingRequestOptions } from './api.ts'
 import type { RingContext } from './context.ts'
-import { checkCount } from './options.ts'
 import { shardOf } from './protocol/placement.ts'
 import { checkKey, decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
 
@@ -37,14 +36,7 @@ export class RingClient {
   async request(key: string, request: unknown, options: RingRequestOptions): Promise<unknown> {
     const { settings, counters } = this.#ring
     checkKey(key)
-    checkOptionTypes(options, {
-      signal: ['object'],
-      timeoutMs: ['number'],
-      idempotent: ['boolean'],
-      maxHops: ['number'],
-    })
-    checkDelay('timeoutMs', options.timeoutMs)
-    checkCount('maxHops', options.maxHops ?? 0, 0)
+    checkOptions(options, { ...WAIT_RULES, idempotent: 'boolean', maxHops: integers(0) })
     const writer = writerFor(settings.name)
     writer.text(key)
     writer.bytes(encode(settings.codec, request, 'request'))

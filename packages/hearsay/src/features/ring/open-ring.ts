@@ -2,11 +2,13 @@ import { EventEmitter } from 'events'
 import {
   badOption,
   type ByteReader,
-  checkDelay,
-  checkOptionTypes,
+  checkOptions,
   checkString,
+  checkValue,
   errorMessage,
   HearsayError,
+  integers,
+  WAIT_RULES,
 } from 'hearsay-common'
 import { safely, Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
@@ -21,7 +23,7 @@ import type { RingContext } from './context.ts'
 import { HandoffReceiver } from './handoff-receiver.ts'
 import { HandoffSender } from './handoff-sender.ts'
 import { Holds } from './holds.ts'
-import { checkCount, checkWeight } from './options.ts'
+import { RING_RULES } from './options.ts'
 import { type Candidate, Placement, SHARD_COUNT, shardOf } from './protocol/placement.ts'
 import { MAX_CLAIMS } from './protocol/protocol.ts'
 import { leaseLost, RingServer } from './server.ts'
@@ -116,7 +118,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
 
   owners(key: string, count: number): Member[] {
     this.#assertOpen()
-    checkCount('count', count, 1)
+    checkValue('count', count, integers(1))
     const owners = this.context.ownership.placement.owners(shardOf(checkString('a key', key)), count)
     if (owners.length === 0) throw emptyRing(this.context)
     return owners.map((owner) => this.#memberOf(owner))
@@ -184,7 +186,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
 
   setWeight(weight: number): void {
     this.#assertOpen()
-    this.#weight = checkWeight(weight)
+    this.#weight = checkValue('weight', weight, RING_RULES.weight)
     this.updateWeight()
   }
 
@@ -400,7 +402,6 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
 }
 
 function checkLimits(options: RequestOptions, defaultTimeoutMs: number): WaitOptions & { readonly timeoutMs: number } {
-  checkOptionTypes(options, { signal: ['object'], timeoutMs: ['number'] })
-  checkDelay('timeoutMs', options.timeoutMs)
+  checkOptions(options, WAIT_RULES)
   return { signal: options.signal, timeoutMs: options.timeoutMs ?? defaultTimeoutMs }
 }

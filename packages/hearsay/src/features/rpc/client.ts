@@ -1,4 +1,4 @@
-import { checkDelay, checkOptionTypes, HearsayError } from 'hearsay-common'
+import { checkOptions, HearsayError, WAIT_RULES } from 'hearsay-common'
 import type { PeerId, TimerId } from '../../core/env.ts'
 import type { ProtocolStatus } from '../../node/api.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
@@ -48,7 +48,7 @@ export class RpcClient {
   }
 
   request(member: string, method: string, payload: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
-    const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = checkRequestOptions(options)
+    const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions(options, WAIT_RULES)
     if (signal?.aborted === true) throw aborted(signal)
     const peer = this.#peerOf(member)
     const id = (this.#lastId = (this.#lastId % MAX_INT) + 1)
@@ -151,12 +151,6 @@ export class RpcClient {
 
 function lacksRpc({ name, missing, incompatible }: ProtocolStatus, member: string): boolean {
   return name === RPC_PROTOCOL.name && (missing.includes(member) || incompatible.includes(member))
-}
-
-function checkRequestOptions(options: RequestOptions): RequestOptions {
-  checkOptionTypes(options, { signal: ['object'], timeoutMs: ['number'] })
-  checkDelay('timeoutMs', options.timeoutMs)
-  return options
 }
 
 function describe({ member, message }: PendingRequest): string {

@@ -1,4 +1,4 @@
-import { badOption, checkOptionTypes, checkString, copyPayload, HearsayError, utf8Length } from 'hearsay-common'
+import { badOption, checkOptions, checkString, copyPayload, HearsayError, utf8Length } from 'hearsay-common'
 import { coordinateCodec } from '../../codec/index.ts'
 import { MAX_WITNESSED_TIME } from '../../core/lamport-clock.ts'
 import { type CoordinateRejectedEvent, Coordinates } from '../../membership/coordinates/coordinates.ts'
@@ -81,7 +81,7 @@ function sendEvent(
 ): SendResult {
   assertSerf(context, 'user events')
   checkString('an event name', name)
-  checkOptionTypes(options, { coalesce: ['boolean'] })
+  checkOptions(options, { coalesce: 'boolean' })
   const { membership, settings } = context
   const { layer } = membership.serf
   const payload = copyPayload(data)
@@ -104,7 +104,7 @@ async function remove(
   options: RemoveOptions,
 ): Promise<void> {
   assertSerf(context, 'member removal')
-  checkOptionTypes(options, { prune: ['boolean'], force: ['boolean'] })
+  checkOptions(options, { prune: 'boolean', force: 'boolean' })
   const { prune = false, force = false } = options
   const { node, membership } = context
   const member = node.member(checkString('a member name', name))

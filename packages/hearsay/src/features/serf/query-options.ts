@@ -1,4 +1,15 @@
-import { badOption, checkOptionTypes, checkString, HearsayError, type OptionTypes } from 'hearsay-common'
+import {
+  badOption,
+  checkOptions,
+  checkString,
+  HearsayError,
+  integers,
+  positiveNumbers,
+  type Rules,
+  SIGNAL,
+  STRING_RECORD,
+  STRINGS,
+} from 'hearsay-common'
 import type { QueryFilter, TagFilter } from '../../membership/serf/messages.ts'
 import { MAX_QUERY_TIMEOUT_MS } from '../../membership/serf/queries.ts'
 import type { QueryOptions } from './query-api.ts'
@@ -11,13 +22,13 @@ const SERF_PREFIX = '_serf_'
 const HEARSAY_PREFIX = '_hearsay_'
 /** The only internal query that applications may send. Members acknowledge it and send no response. */
 export const PING: string = `${SERF_PREFIX}ping`
-const OPTION_TYPES: OptionTypes<QueryOptions> = {
-  nodes: ['array'],
-  tags: ['object'],
-  ack: ['boolean'],
-  relay: ['number'],
-  timeoutMs: ['number'],
-  signal: ['object'],
+const OPTION_RULES: Rules<QueryOptions> = {
+  nodes: STRINGS,
+  tags: STRING_RECORD,
+  ack: 'boolean',
+  relay: integers(0, 255),
+  timeoutMs: positiveNumbers(MAX_QUERY_TIMEOUT_MS),
+  signal: SIGNAL,
 }
 
 /** Returns whether a query name is reserved for internal use. */
@@ -39,15 +50,8 @@ export function validateQuery(name: string, payload: Uint8Array, options: QueryO
 
 /** @throws {HearsayError} `ERR_BAD_OPTION`, or `ERR_ABORTED` if the signal is already aborted. */
 export function validateQueryOptions(name: string, options: QueryOptions): void {
-  checkOptionTypes(options, OPTION_TYPES)
-  const { relay = 0, timeoutMs = 1, signal, nodes = [], tags = {} } = options
+  const { signal } = checkOptions(options, OPTION_RULES)
   if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', `query "${name}" was aborted before it was sent`)
-  for (const node of nodes) checkString('each of nodes', node)
-  for (const [tag, expression] of Object.entries(tags)) checkString(`tags.${tag}`, expression)
-  if (!Number.isInteger(relay) || relay < 0 || relay > 255) throw badOption(`relay is ${relay}, but must be 0 to 255`)
-  if (!(timeoutMs > 0 && timeoutMs <= MAX_QUERY_TIMEOUT_MS)) {
-    throw badOption(`timeoutMs is ${timeoutMs}, but must be above 0 and at most ${MAX_QUERY_TIMEOUT_MS}`)
-  }
 }
 
 /**

@@ -1,13 +1,21 @@
-import { badOption, checkDelay, checkNoOptions, checkOptionTypes, checkString, utf8Length } from 'hearsay-common'
+import { badOption, checkName, checkNoOptions, checkOptions, type Rules, STRING_RECORD, TIMEOUT } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
 import { ring } from '../ring/index.ts'
-import { checkTtl } from '../strong-store/index.ts'
+import { LEASE_TTL } from '../strong-store/index.ts'
 import type { SingletonApi, SingletonOptions, SingletonTask, StrictSingletonOptions } from './api.ts'
 import { LeaseElection } from './lease-election.ts'
 import { ringElection } from './ring-election.ts'
 import { SingletonRunner } from './runner.ts'
 
 export type * from './api.ts'
+
+const RULES: Rules<SingletonOptions & StrictSingletonOptions> = {
+  tags: STRING_RECORD,
+  requireQuorum: 'boolean',
+  handoffTimeoutMs: TIMEOUT,
+  store: 'object',
+  leaseTtlMs: LEASE_TTL,
+}
 
 /**
  * Runs a task on one member of the cluster, and on another when that one leaves or fails. It adds `node.singleton()`, and
@@ -33,10 +41,9 @@ export function singleton(...none: []): Plugin<SingletonApi> {
       })
       return {
         singleton(name: string, task: SingletonTask<never>, options: SingletonOptions | StrictSingletonOptions = {}) {
-          const length = utf8Length(checkString('a singleton name', name))
-          if (length < 1 || length > 100) throw badOption(`singleton name is ${length} bytes, but must be 1 to 100`)
+          checkName('singleton', name, 100)
           if (typeof task !== 'function') throw badOption(`the task of singleton "${name}" must be a function`)
-          const isStrict = checkOptions(options)
+          const isStrict = isStrictMode(checkOptions(options, RULES))
           if (runners.has(name)) throw badOption(`singleton "${name}" already exists on this node: close it first`)
           const { handoffTimeoutMs = 10_000 } = options
           const election = isStrict
@@ -56,23 +63,13 @@ export function singleton(...none: []): Plugin<SingletonApi> {
 }
 
 /** Returns whether the options select strict mode. */
-function checkOptions(options: SingletonOptions & Partial<StrictSingletonOptions>): boolean {
-  const number = ['number'] as const
-  checkOptionTypes(options, {
-    tags: ['object'],
-    requireQuorum: ['boolean'],
-    handoffTimeoutMs: number,
-    store: ['object'],
-    leaseTtlMs: number,
-  })
-  const { store, leaseTtlMs, tags, requireQuorum } = options
+function isStrictMode(options: SingletonOptions & Partial<StrictSingletonOptions>): boolean {
+  const { store, tags, requireQuorum } = options
   if (!('store' in options || 'leaseTtlMs' in options)) return false
   // A store that is undefined by mistake must not silently give up the guarantees.
   if (typeof store?.grantLease !== 'function')
     throw badOption('a strict singleton needs a "store", such as etcdStore()')
   if (tags !== undefined || requireQuorum !== undefined)
     throw badOption('"tags" and "requireQuorum" cannot be combined with "store", which alone decides who runs the task')
-  if (leaseTtlMs !== undefined) checkTtl('leaseTtlMs', leaseTtlMs)
-  checkDelay('handoffTimeoutMs', options.handoffTimeoutMs)
   return true
 }

@@ -1,4 +1,4 @@
-import { checkDelay, checkOptionTypes, decodeUtf8, encodeUtf8, errorMessage, HearsayError } from 'hearsay-common'
+import { checkOptions, decodeUtf8, encodeUtf8, errorMessage, HearsayError, WAIT_RULES } from 'hearsay-common'
 import { Waiters } from 'hearsay-common/io'
 import type { Member } from '../../node/api.ts'
 import type { Context } from '../../plugin-api/context.ts'
@@ -92,8 +92,7 @@ export class LeaseElection implements Election {
   }
 
   async close(options: RequestOptions): Promise<boolean> {
-    checkOptionTypes(options, { signal: ['object'], timeoutMs: ['number'] })
-    checkDelay('timeoutMs', options.timeoutMs)
+    checkOptions(options, WAIT_RULES)
     this.#isClosing = true
     this.#changed()
     const limits = { signal: options.signal, timeoutMs: options.timeoutMs ?? this.#handoffTimeoutMs }

@@ -42,7 +42,6 @@ export interface StoreApi {
    * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BUSY` if the store or its folder is already open; `ERR_CORRUPT`,
    *   `ERR_UNSUPPORTED` or `ERR_BAD_OPTION` if the folder is damaged, has a newer format or holds something else;
    *   `ERR_FILE`; `ERR_ABORTED`; `ERR_CLOSED`.
-   * @throws {OptionError} If a store setting is invalid.
    * @example
    * const config = await node.store('config')
    * await config.set('log-level', 'debug')

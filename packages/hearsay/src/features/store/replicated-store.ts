@@ -1,5 +1,5 @@
-import { checkOptionTypes, checkSignalOption, checkString, HearsayError } from 'hearsay-common'
-import { checkLeaveOptions, DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type LeaveResult } from '../../node/leave.ts'
+import { checkOptions, checkString, HearsayError, SIGNAL, WAIT_RULES } from 'hearsay-common'
+import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type LeaveResult } from '../../node/leave.ts'
 import { awaitReady } from '../../plugin-api/ready.ts'
 import type {
   BackupOptions,
@@ -112,7 +112,7 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
     prefix = '',
     options: { readonly after?: string | undefined } = {},
   ): Generator<[key: string, entry: StoredEntry<T>]> {
-    checkOptionTypes(options, { after: ['string'] })
+    checkOptions(options, { after: 'string' })
     yield* this.#store.decodeAll(this.#store.replica.entries(checkString('a prefix', prefix), options.after))
   }
 
@@ -191,7 +191,7 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
    */
   async compare(member: string, options: Pick<WatchOptions, 'signal'> = {}): Promise<StoreDifference> {
     checkString('a member name', member)
-    const { signal } = checkSignalOption(options)
+    const { signal } = checkOptions(options, { signal: SIGNAL })
     this.#store.assertOpen()
     return this.#store.pending.run(() => this.#store.compare(member), signal)
   }
@@ -205,7 +205,7 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
    */
   watch(prefix = '', options: WatchOptions = {}): AsyncIterableIterator<StoredChange<T>> {
     checkString('a prefix', prefix)
-    checkOptionTypes(options, { since: ['number'], signal: ['object'] })
+    checkOptions(options, { since: 'number', signal: SIGNAL })
     const { since, signal } = options
     const cleanup: (() => void)[] = []
     const host = {
@@ -280,7 +280,7 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
    * const { unconfirmed } = await store.close()
    */
   async close(options: LeaveOptions = {}): Promise<LeaveResult> {
-    checkLeaveOptions(options)
+    checkOptions(options, WAIT_RULES)
     this.#closing ??= this.#close(options)
     return this.#closing
   }

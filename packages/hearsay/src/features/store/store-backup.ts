@@ -1,4 +1,4 @@
-import { badOption, checkOptionTypes, HearsayError, type OptionTypes } from 'hearsay-common'
+import { badOption, checkOptions, HearsayError, type Rules, SIGNAL } from 'hearsay-common'
 import type { BackupOptions, BackupResult, BackupWriter } from './backup-api.ts'
 import { writeBackupFile } from './backup-file.ts'
 import { BackupEncoder } from './backup-format.ts'
@@ -6,9 +6,9 @@ import type { OpenStore } from './open-store.ts'
 import { hasValue } from './protocol/replica/record.ts'
 
 /** The options that backups and restores share. */
-export const BACKUP_OPTION_TYPES: OptionTypes<Omit<BackupOptions, 'force'>> = {
-  signal: ['object'],
-  onProgress: ['function'],
+export const BACKUP_OPTION_RULES: Rules<Omit<BackupOptions, 'force'>> = {
+  signal: SIGNAL,
+  onProgress: 'function',
 }
 
 /** Implements `store.backup()`. */
@@ -18,7 +18,7 @@ export async function backUpStore<T>(
   options: BackupOptions,
 ): Promise<BackupResult> {
   checkPathOrFunction(target)
-  checkOptionTypes(options, { ...BACKUP_OPTION_TYPES, force: ['boolean'] })
+  checkOptions(options, { ...BACKUP_OPTION_RULES, force: 'boolean' })
   store.assertOpen()
   const { force } = options
   if (force !== true) assertCaughtUp(store)

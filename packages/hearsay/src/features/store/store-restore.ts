@@ -1,4 +1,4 @@
-import { badOption, checkOptionTypes, escapeForTerminal, HearsayError } from 'hearsay-common'
+import { badOption, checkOptions, choices, escapeForTerminal, HearsayError } from 'hearsay-common'
 import { readFileChunks } from 'hearsay-common/io'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import type { BackupReader, RestoreChange, RestoreOptions, RestoreResult } from './backup-api.ts'
@@ -7,7 +7,7 @@ import { parseSelection } from './key-selection.ts'
 import type { OpenStore } from './open-store.ts'
 import { type EncodedRecord, hasValue } from './protocol/replica/record.ts'
 import type { RestoreMode, RestoreOutcome } from './protocol/replica/replica-backups.ts'
-import { BACKUP_OPTION_TYPES, checkPathOrFunction, runStep } from './store-backup.ts'
+import { BACKUP_OPTION_RULES, checkPathOrFunction, runStep } from './store-backup.ts'
 import { verifyBackup } from './strict-records.ts'
 
 /** The maximum number of keys that an error message lists. */
@@ -35,24 +35,21 @@ export class StoreRestore<T> {
   /** @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(store: OpenStore<T>, source: string | BackupReader, options: RestoreOptions) {
     checkPathOrFunction(source)
-    checkOptionTypes(options, {
-      ...BACKUP_OPTION_TYPES,
-      mode: ['string'],
-      prefix: ['string'],
-      keys: ['array'],
-      fromStore: ['string'],
-      dryRun: ['boolean'],
-      onChange: ['function'],
+    checkOptions(options, {
+      ...BACKUP_OPTION_RULES,
+      mode: choices('merge', 'overwrite'),
+      prefix: 'string',
+      keys: 'array',
+      fromStore: 'string',
+      dryRun: 'boolean',
+      onChange: 'function',
     })
     const selection = parseSelection({ prefix: options.prefix, keys: options.keys })
-    const mode: string = options.mode ?? 'merge'
-    if (mode !== 'merge' && mode !== 'overwrite')
-      throw badOption(`mode is "${mode}", but must be "merge" or "overwrite"`)
     this.#store = store
     this.#read = typeof source === 'string' ? () => readFileChunks(store.context.host.files, source) : source
     this.#label = typeof source === 'string' ? source : 'the backup'
     this.#options = options
-    this.#mode = mode
+    this.#mode = options.mode ?? 'merge'
     this.#selection = typeof selection === 'string' ? selection : new Set(selection)
   }
 

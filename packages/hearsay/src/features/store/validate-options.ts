@@ -1,16 +1,24 @@
 import {
   badOption,
-  checkDelay,
   checkName,
-  checkOptionTypes,
+  checkOptions,
   checkString,
+  checkValue,
+  choices,
+  type Constraint,
   HearsayError,
-  OptionError,
-  type OptionTypes,
+  integers,
+  invalidOption,
+  matching,
+  type Rules,
+  SIGNAL,
+  typesOf,
+  WAIT_RULES,
+  withMethods,
 } from 'hearsay-common'
-import { type Codec, resolveCodec } from '../../plugin-api/codec.ts'
-import type { PartitionPolicy } from '../partition/index.ts'
-import { type StoreOptions, storeOptions } from './protocol/replica/options.ts'
+import { type Codec, CODEC, resolveCodec } from '../../plugin-api/codec.ts'
+import { type PartitionPolicy, POLICY } from '../partition/index.ts'
+import { STORE_DEFAULTS, type StoreOptions, storeOptions } from './protocol/replica/options.ts'
 import type { ConflictPolicy, OpenStoreOptions, StoredWrite, StoredWriteOptions, WriteAckOptions } from './store-api.ts'
 
 /** Validated store options, with defaults applied. */
@@ -28,7 +36,6 @@ export interface ValidatedStoreOptions<T> extends Pick<OpenStoreOptions, 'signal
  * Validates the name and options passed to `node.store`.
  * @param partition - The node's partition detector, if the `partition` option is set.
  * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_ABORTED`.
- * @throws {OptionError} If a numeric option is out of range or unknown.
  */
 export function validateStoreOptions<T>(
   name: string,
@@ -36,24 +43,26 @@ export function validateStoreOptions<T>(
   partition: object | undefined,
 ): ValidatedStoreOptions<T> {
   checkName('store', name)
-  if (typeof options !== 'object' || (options as unknown) === null || Array.isArray(options))
-    throw badOption('the options must be an object')
-  const { durable, codec = 'bytes', conflicts = {}, priorities = {}, policy = 'serve', signal, ...settings } = options
-  checkOptionTypes(
-    { conflicts, priorities, signal },
-    { conflicts: ['object'], priorities: ['object'], signal: ['object'] },
-  )
+  checkOptions(options, OPEN_RULES, 'store')
+  const {
+    durable: _durable,
+    codec = 'bytes',
+    conflicts = {},
+    priorities = {},
+    policy = 'serve',
+    signal,
+    ...settings
+  } = options
   if (signal?.aborted === true)
     throw new HearsayError('ERR_ABORTED', `cannot open store "${name}": the signal is already aborted`)
-  if (durable !== undefined && !isStorage(durable) && (typeof durable !== 'string' || durable === ''))
-    throw new OptionError('store', 'durable', durable, 'the path of a folder or a storage object')
-  validatePolicy(policy, partition)
-  for (const [prefix, conflict] of Object.entries(conflicts)) {
-    if (conflict !== 'last-writer' && conflict !== 'all' && typeof conflict !== 'function')
-      throw badOption(`conflicts["${prefix}"] is ${String(conflict)}, but must be "last-writer", "all" or a function`)
-  }
+  if (policy !== 'serve' && partition === undefined)
+    throw badOption(
+      'this policy requires partition detection: set the node option "partition", for example { expected: 5 }',
+    )
+  for (const [prefix, conflict] of Object.entries(conflicts))
+    checkValue(`conflicts["${prefix}"]`, conflict, [choices('last-writer', 'all'), 'function'])
   for (const [prefix, weight] of Object.entries(priorities))
-    if (!Number.isFinite(weight)) throw badOption(`priorities["${prefix}"] is ${String(weight)}, but must be a number`)
+    if (!Number.isFinite(weight)) throw invalidOption(`priorities["${prefix}"]`, weight, 'a number')
   return {
     ...{ policy, conflicts, priorities, settings: storeOptions(settings), signal },
     codec: resolveCodec(codec) as Codec<T>,
@@ -61,31 +70,21 @@ export function validateStoreOptions<T>(
   }
 }
 
-function isStorage(value: unknown): boolean {
-  return ['get', 'entries', 'write'].every((method) => typeof Reflect.get(Object(value), method) === 'function')
+const OPEN_RULES: Rules<OpenStoreOptions> = {
+  ...typesOf(STORE_DEFAULTS),
+  codec: CODEC,
+  durable: [matching(/./s, 'the path of a folder'), withMethods('a storage object', 'get', 'entries', 'write')],
+  conflicts: 'object',
+  priorities: 'object',
+  policy: POLICY,
+  signal: SIGNAL,
 }
-
-function validatePolicy(policy: PartitionPolicy<string>, partition: object | undefined): void {
-  if (policy === 'serve') return
-  if (policy !== 'read-only-minority' && typeof policy !== 'function')
-    throw new OptionError('store', 'policy', policy, '"serve", "read-only-minority" or a function')
-  if (partition === undefined)
-    throw badOption(
-      'this policy requires partition detection: set the node option "partition", for example { expected: 5 }',
-    )
+const SEEN: Constraint = {
+  expected: 'the `seen` property of an entry',
+  test: (seen) => Array.isArray(seen) && Array.from(seen).every(isTimestamp),
 }
-
-const ACK_OPTION_TYPES: OptionTypes<WriteAckOptions> = {
-  replicas: ['number'],
-  timeoutMs: ['number'],
-  signal: ['object'],
-}
-const SET_OPTION_TYPES: OptionTypes<StoredWriteOptions> = {
-  ttlMs: ['number'],
-  seen: ['array'],
-  ifChanged: ['boolean'],
-  ...ACK_OPTION_TYPES,
-}
+const ACK_RULES: Rules<WriteAckOptions> = { ...WAIT_RULES, replicas: integers(1) }
+const SET_RULES: Rules<StoredWriteOptions> = { ttlMs: 'number', seen: SEEN, ifChanged: 'boolean', ...ACK_RULES }
 
 /**
  * Validates the arguments of `set`. In a batch, an undefined value is a deletion; `set` must not delete by accident.
@@ -94,17 +93,12 @@ const SET_OPTION_TYPES: OptionTypes<StoredWriteOptions> = {
 export function validateSet(key: string, value: unknown, options: StoredWriteOptions | undefined): void {
   checkString('a key', key)
   if (value === undefined) throw badOption(`the value of ${key} is undefined: use delete() to remove a key`)
-  if (options === undefined) return
-  checkOptionTypes(options, SET_OPTION_TYPES)
-  checkSeen(options)
-  checkAck(options)
+  if (options !== undefined) checkOptions(options, SET_RULES)
 }
 
 /** Validates the options of `delete()` and `batch()`. @throws {HearsayError} `ERR_BAD_OPTION` */
 export function validateAckOptions(options: WriteAckOptions | undefined): void {
-  if (options === undefined) return
-  checkOptionTypes(options, ACK_OPTION_TYPES)
-  checkAck(options)
+  if (options !== undefined) checkOptions(options, ACK_RULES)
 }
 
 /** Validates the types in a batch. The codec checks the values. @throws {HearsayError} `ERR_BAD_OPTION` */
@@ -115,21 +109,9 @@ export function validateWrites<T>(writes: readonly StoredWrite<T>[]): void {
     if (typeof write !== 'object' || (write as unknown) === null || !('value' in write))
       throw badOption('each write needs a key and a value: pass the value undefined to delete the key')
     const { value: _value, ...rest } = write
-    checkOptionTypes(rest, { key: ['string'], ttlMs: ['number'], seen: ['array'] })
+    checkOptions(rest, { key: 'string', ttlMs: 'number', seen: SEEN })
     checkString('a key', write.key)
-    checkSeen(write)
   }
-}
-
-function checkAck({ replicas = 1, timeoutMs }: WriteAckOptions): void {
-  if (!Number.isInteger(replicas) || replicas < 1)
-    throw badOption(`replicas is ${replicas}, but must be a positive integer`)
-  checkDelay('timeoutMs', timeoutMs)
-}
-
-function checkSeen({ seen }: StoredWriteOptions): void {
-  if (seen !== undefined && !Array.from(seen).every(isTimestamp))
-    throw badOption('seen must be the `seen` property of an entry')
 }
 
 function isTimestamp(value: unknown): boolean {

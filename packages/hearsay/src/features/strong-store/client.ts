@@ -1,4 +1,4 @@
-import { checkDelay, checkOptionTypes, HearsayError } from 'hearsay-common'
+import { checkOptions, checkValue, HearsayError, SIGNAL, WAIT_RULES } from 'hearsay-common'
 import { Waiters } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
 import type {
@@ -12,7 +12,7 @@ import type {
   StrongStore,
   StrongTransaction,
 } from './api.ts'
-import { checkLeaseId, checkRange, checkRevision, checkTransaction, checkTtl } from './validate.ts'
+import { checkLeaseId, checkRange, checkRevision, checkTransaction, LEASE_TTL } from './validate.ts'
 
 const DEFAULT_TIMEOUT_MS = 5000
 const MIN_BACKOFF_MS = 20
@@ -70,7 +70,7 @@ export class StrongClient implements StrongStore {
   }
 
   async grantLease(ttlMs: number, options?: StrongCallOptions): Promise<StrongLease> {
-    checkTtl('ttlMs', ttlMs)
+    checkValue('ttlMs', ttlMs, LEASE_TTL)
     return this.#call('read', options, (signal) => this.#backend.grantLease(ttlMs, signal)) // a spare lease expires
   }
 
@@ -90,7 +90,7 @@ export class StrongClient implements StrongStore {
 
   watch(range: StrongRange, options: Parameters<StrongStore['watch']>[1]): ReturnType<StrongStore['watch']> {
     checkRange(range)
-    checkOptionTypes(options, { afterRevision: ['number'], signal: ['object'] })
+    checkOptions(options, { afterRevision: 'number', signal: SIGNAL })
     checkRevision('afterRevision', options.afterRevision)
     const stop = new AbortController()
     const batches = this.#watch(range, options.afterRevision, stop, options.signal)
@@ -141,8 +141,7 @@ export class StrongClient implements StrongStore {
     options: StrongCallOptions = {},
     send: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    checkOptionTypes(options, { timeoutMs: ['number'], signal: ['object'] })
-    checkDelay('timeoutMs', options.timeoutMs)
+    checkOptions(options, WAIT_RULES)
     const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options
     const deadline = this.#clock.elapsed() + timeoutMs
     let failure: HearsayError | undefined

@@ -1,4 +1,13 @@
-import { badOption, checkOptionTypes, errorMessage, HearsayError, type HearsayErrorCode } from 'hearsay-common'
+import {
+  badOption,
+  checkOptions,
+  checkValue,
+  errorMessage,
+  HearsayError,
+  type HearsayErrorCode,
+  matching,
+  positiveNumbers,
+} from 'hearsay-common'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import type { Context } from '../../plugin-api/context.ts'
@@ -8,7 +17,7 @@ import { RemoteError, type RpcApi, rpc } from '../rpc/index.ts'
 import type { StrongRange, StrongStore, StrongTransaction } from './api.ts'
 import { type ChangeBatch, type StrongBackend, StrongClient } from './client.ts'
 import { POLL_MS, StrongEngine } from './engine.ts'
-import { checkLeaseId, checkRange, checkRevision, checkTransaction, checkTtl } from './validate.ts'
+import { checkLeaseId, checkRange, checkRevision, checkTransaction, LEASE_TTL } from './validate.ts'
 
 const METHOD = 'hearsay.strong-store'
 const DEFAULT_MAX_BYTES = 268_435_456
@@ -53,10 +62,9 @@ type Response = { readonly result: unknown } | { readonly code: HearsayErrorCode
  * const { entries } = await node.strongStore.read({ prefix: 'config/' })
  */
 export function embeddedStore(options: EmbeddedStoreOptions): Plugin<EmbeddedStoreApi> {
-  checkOptionTypes(options, { server: ['string'], path: ['string'], maxBytes: ['number'] })
+  checkOptions(options, { server: 'string', path: matching(/./s, 'the path of a folder'), maxBytes: positiveNumbers() })
   const { server = '', path, maxBytes = DEFAULT_MAX_BYTES } = options as Partial<EmbeddedStoreOptions>
   if (server === '') throw badOption('the embedded store needs "server", the name of the node that holds the data')
-  if (path === '' || !(maxBytes > 0)) throw badOption('"path" must not be empty, and "maxBytes" must be above 0')
   return {
     name: 'embedded-store',
     setup(context) {
@@ -110,7 +118,7 @@ function execute(engine: StrongEngine, address: string, request: Request, call: 
       checkTransaction(request[1])
       return engine.transact(request[1])
     case 'grant':
-      checkTtl('ttlMs', request[1])
+      checkValue('ttlMs', request[1], LEASE_TTL)
       return engine.grantLease(request[1])
     case 'renew':
     case 'revoke':

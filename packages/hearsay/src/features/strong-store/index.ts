@@ -13,4 +13,4 @@ export type {
 export { type ChangeBatch, type StrongBackend, StrongClient } from './client.ts'
 export { assertStrongFormat } from './engine.ts'
 export { compacted } from './history.ts'
-export { checkRange, checkTtl } from './validate.ts'
+export { checkRange, LEASE_TTL } from './validate.ts'

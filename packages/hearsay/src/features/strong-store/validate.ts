@@ -1,4 +1,13 @@
-import { badOption, checkOptionTypes, hasLoneSurrogate, HearsayError, isUint8Array, utf8Length } from 'hearsay-common'
+import {
+  badOption,
+  checkOptions,
+  type Constraint,
+  hasLoneSurrogate,
+  HearsayError,
+  isUint8Array,
+  numbers,
+  utf8Length,
+} from 'hearsay-common'
 import type { StrongGuard, StrongOperation, StrongRange, StrongTransaction } from './api.ts'
 
 const MAX_KEY_BYTES = 4096
@@ -23,7 +32,7 @@ export function checkRange(range: StrongRange): number {
 
 /** @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE` */
 export function checkTransaction(transaction: StrongTransaction): void {
-  checkOptionTypes(transaction, { guards: ['array'], operations: ['array'] })
+  checkOptions(transaction, { guards: 'array', operations: 'array' })
   const { guards = [], operations } = transaction
   if ((operations as unknown) === undefined) throw badOption('a transaction needs "operations"')
   if (Math.max(guards.length, operations.length) > MAX_STEPS)
@@ -56,11 +65,8 @@ export function checkLeaseId(id: string): void {
     throw badOption('a lease id must be a string that grantLease() has returned')
 }
 
-/** @throws {HearsayError} `ERR_BAD_OPTION` */
-export function checkTtl(name: string, ttlMs: number): void {
-  if (typeof ttlMs !== 'number' || !(ttlMs >= 1000 && ttlMs <= 604_800_000))
-    throw badOption(`${name} must be a number from 1000 to 604800000`)
-}
+/** The time to live of a lease, in milliseconds. */
+export const LEASE_TTL: Constraint = numbers(1000, 604_800_000)
 
 function checkGuard(guard: StrongGuard): number {
   const bytes = checkRange(guard)

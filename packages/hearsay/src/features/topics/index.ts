@@ -1,4 +1,4 @@
-import { decodeUtf8, HearsayError, type Overrides } from 'hearsay-common'
+import { checkName, checkOptions, decodeUtf8, HearsayError, type Overrides } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
 import type { Codec } from '../../plugin-api/codec.ts'
 import { rpc } from '../rpc/index.ts'
@@ -12,7 +12,7 @@ import type {
   TopicOptions,
   ValidationStats,
 } from './topic-api.ts'
-import { checkTopic } from './topic-options.ts'
+import { checkConfirm, TOPIC_RULES } from './topic-options.ts'
 import { BROADCAST_TOPIC, TopicRegistry } from './topic-registry.ts'
 import { TOPICS_METHOD } from './topic-report.ts'
 import type { Topic } from './topic.ts'
@@ -121,7 +121,7 @@ export interface TopicsStats {
  *
  * @param options - How long messages are retained. With `false`, the node receives no topic messages, and the
  *   plugin's methods throw `ERR_UNSUPPORTED`. Default: `true`, which uses the default settings.
- * @throws {OptionError} If a setting is invalid.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if a setting is invalid.
  * @example
  * function setup(context: PluginContext): void {
  *   context.use(topics()).topic('orders').on('message', console.log)
@@ -146,7 +146,9 @@ export function topics(
       })
       const topic = (name: string, topicOptions: TopicOptions<unknown> = {}): Topic<unknown> => {
         context.assertOpen()
-        checkTopic(name, topicOptions)
+        checkName('topic', name)
+        checkOptions(topicOptions, TOPIC_RULES)
+        if (topicOptions.confirm !== undefined) checkConfirm(topicOptions.confirm)
         return registry.open(name, topicOptions)
       }
       return {

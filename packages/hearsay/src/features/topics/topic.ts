@@ -1,6 +1,6 @@
 import { EventEmitter } from 'events'
-import { HearsayError } from 'hearsay-common'
-import { type BoundedStreamOptions, safely } from 'hearsay-common/io'
+import { checkOptions, HearsayError, integers, SIGNAL, WAIT_RULES } from 'hearsay-common'
+import { type BoundedStreamOptions, safely, STREAM_OPTION_RULES } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
 import { type Codec, decodeText, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
 import type { Backpressure } from './backpressure.ts'
@@ -15,7 +15,6 @@ import type {
   TopicMessage,
   TopicOptions,
 } from './topic-api.ts'
-import { checkIteratorOptions, checkPublishOptions, checkReadyOptions } from './topic-options.ts'
 import { BlockingSubscriber, type SubscriberHost, TopicSubscriber } from './topic-subscriber.ts'
 import type { QueueOutput, ValidationQueue } from './validation-queue.ts'
 
@@ -161,7 +160,7 @@ export class Topic<T = Uint8Array>
    * await node.topic('orders').publish('order 42')
    */
   async publish(value: [T] extends [Uint8Array] ? T | string : T, options?: PublishOptions): Promise<PublishResult> {
-    if (options !== undefined) checkPublishOptions(options)
+    if (options !== undefined) checkOptions(options, { signal: SIGNAL })
     const payload = encodeValue(this.#codec, value)
     if (this.#isClosed && !this.#host.isClosed)
       throw new HearsayError('ERR_CLOSED', `topic "${this.name}" is closed: open it again with node.topic()`)
@@ -191,7 +190,7 @@ export class Topic<T = Uint8Array>
    * await topic.ready({ timeoutMs: 5000 })
    */
   async ready(options: ReadyOptions = {}): Promise<void> {
-    checkReadyOptions(options)
+    checkOptions(options, { ...WAIT_RULES, minPeers: integers(0) })
     return this.#host.ready(this.#subscription !== undefined, options)
   }
 
@@ -209,7 +208,7 @@ export class Topic<T = Uint8Array>
    * for await (const message of topic.messages({ limit: 100 })) console.log(message.id)
    */
   messages(options: BoundedStreamOptions = {}): AsyncIterableIterator<TopicMessage<T>> {
-    checkIteratorOptions(options)
+    checkOptions(options, STREAM_OPTION_RULES)
     this.#subscribe()
     const subscriber = this.#createIterator({ ...this.#options, ...options })
     if (this.isClosed) subscriber.end()

@@ -1,4 +1,4 @@
-import { badOption, HearsayError } from 'hearsay-common'
+import { checkOptions, HearsayError, numbers, SIGNAL } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { parseMessageId } from './message-id.ts'
@@ -71,11 +71,12 @@ export class Tracing {
   }
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` for a malformed id or timeout; `ERR_ABORTED`; `ERR_CLOSED`. */
-  async trace(id: string, { timeoutMs = 3000, signal }: TraceOptions): Promise<MessageTrace> {
+  async trace(id: string, options: TraceOptions): Promise<MessageTrace> {
     this.#context.assertOpen()
-    if (!(timeoutMs >= 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
-      throw badOption(`timeoutMs is ${timeoutMs}, but must be 0 to ${MAX_TIMEOUT_MS}`)
-    }
+    const { timeoutMs = 3000, signal } = checkOptions(options, {
+      timeoutMs: numbers(0, MAX_TIMEOUT_MS),
+      signal: SIGNAL,
+    })
     const event = await this.#request(parseMessageId(id), timeoutMs, signal)
     const { membership, host } = this.#context
     const nameOf = (peer: PeerId): string => membership.nameOf(peer) ?? membership.addressOf(peer)

@@ -1,4 +1,18 @@
-import { OptionError, type Overrides, unknownOption } from 'hearsay-common'
+import {
+  checkOptions,
+  checkValue,
+  choices,
+  DELAY,
+  DURATION,
+  integers,
+  invalidOption,
+  MAX_DELAY_MS,
+  numbers,
+  type Overrides,
+  type Rules,
+  typesOf,
+  withDefaults,
+} from 'hearsay-common'
 
 /**
  * Options for SWIM membership and failure detection. The defaults in {@link PROFILES} follow memberlist's
@@ -172,57 +186,30 @@ export const PLAIN_SWIM: Partial<SwimOptions> = {
 
 /**
  * Applies overrides to a profile and validates the result.
- * @throws {OptionError} Naming the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` naming the first invalid or unknown option.
  */
 export function swimOptions(profile: ProfileName = 'lan', overrides: Overrides<SwimOptions> = {}): SwimOptions {
-  if (!Object.hasOwn(PROFILES, profile)) {
-    throw new OptionError(OWNER, 'profile', profile, `one of ${Object.keys(PROFILES).join(', ')}`)
-  }
-  const base = PROFILES[profile]
-  const defined = Object.entries(overrides).filter(([, value]) => value !== undefined)
-  for (const [name, value] of defined) checkOption(name, value, base)
-  const options = { ...base, ...Object.fromEntries(defined) } as SwimOptions
-  if (options.probeTimeoutMs > options.probeIntervalMs) {
-    throw new OptionError(
-      OWNER,
-      'probeTimeoutMs',
-      options.probeTimeoutMs,
-      `at most probeIntervalMs (${options.probeIntervalMs})`,
-    )
-  }
-  return options
+  const base = PROFILES[checkValue('swim.profile', profile, choices(...Object.keys(PROFILES)))]
+  const options = withDefaults(base, checkOptions(overrides, RULES, 'swim'))
+  const { probeTimeoutMs, probeIntervalMs } = options
+  if (probeTimeoutMs <= probeIntervalMs) return options
+  throw invalidOption('swim.probeTimeoutMs', probeTimeoutMs, `at most probeIntervalMs (${probeIntervalMs})`)
 }
 
-/** The prefix of option names in error messages. */
-const OWNER = 'swim'
-
-/** Minimum values other than 0. A duration that drives a timer must be positive. */
-const MINIMUMS: Readonly<Partial<Record<keyof SwimOptions, number>>> = {
-  probeIntervalMs: 1,
-  probeTimeoutMs: 1,
-  gossipIntervalMs: 1,
-  retransmitMult: 1,
-  suspicionMult: 1,
-  suspicionMaxTimeoutMult: 1,
-  awarenessMaxMultiplier: 1,
-  streamTimeoutMs: 1,
-}
-
-const COUNTS: ReadonlySet<string> = new Set([
-  'indirectChecks',
-  'gossipNodes',
-  'awarenessMaxMultiplier',
-  'retransmitMult',
-])
-
-function checkOption(name: string, value: unknown, base: SwimOptions): void {
-  if (!Object.hasOwn(base, name)) throw unknownOption(OWNER, name, value, Object.keys(base))
-  const defaultValue = base[name as keyof SwimOptions]
-  if (typeof value !== typeof defaultValue) throw new OptionError(OWNER, name, value, `a ${typeof defaultValue}`)
-  if (typeof value !== 'number') return
-  const min = MINIMUMS[name as keyof SwimOptions] ?? 0
-  const isIntegral = !COUNTS.has(name) || Number.isInteger(value)
-  if (!(value >= min && value <= 2_147_483_647) || !isIntegral) {
-    throw new OptionError(OWNER, name, value, `${isIntegral ? 'a number' : 'an integer'} from ${min} to 2147483647`)
-  }
+const MULTIPLIER = numbers(1, MAX_DELAY_MS)
+const RULES: Rules<SwimOptions> = {
+  ...typesOf(LAN),
+  probeIntervalMs: DURATION,
+  probeTimeoutMs: DURATION,
+  indirectChecks: integers(0, MAX_DELAY_MS),
+  retransmitMult: integers(1, MAX_DELAY_MS),
+  suspicionMult: MULTIPLIER,
+  suspicionMaxTimeoutMult: MULTIPLIER,
+  pushPullIntervalMs: DELAY,
+  gossipIntervalMs: DURATION,
+  gossipNodes: integers(0, MAX_DELAY_MS),
+  gossipToTheDeadMs: DELAY,
+  awarenessMaxMultiplier: integers(1, MAX_DELAY_MS),
+  deadNodeReclaimMs: DELAY,
+  streamTimeoutMs: DURATION,
 }

@@ -5,7 +5,7 @@ import type { HostPort } from 'hearsay-common'
 import { afterAll, describe, expect, it } from 'vitest'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { createNode } from '../create-node.ts'
-import { checkOptions } from '../options.ts'
+import { checkNodeOptions } from '../options.ts'
 import { parseSeedSource } from './parse-seed.ts'
 import { ProgramSeedSource } from './program-seed-source.ts'
 
@@ -23,8 +23,8 @@ describe('seed discovery', () => {
   it('distinguishes addresses from sources, even when a host is named like a prefix', () => {
     for (const text of ['10.0.0.1', 'file:7946', 'exec:80', 'a/srv:1']) expect(parseSeedSource(text, 1)).toBeUndefined()
     for (const text of ['srv:_a._tcp.b', 'file:/a', 'exec:a b']) expect(parseSeedSource(text, 1)).toBeDefined()
-    expect(() => checkOptions({ join: 'fiel:/etc/members' })).toThrow('invalid address')
-    expect(() => checkOptions({ join: 'exec:a | b' })).toThrow('requires a shell')
+    expect(() => checkNodeOptions({ join: 'fiel:/etc/members' })).toThrow('invalid address')
+    expect(() => checkNodeOptions({ join: 'exec:a | b' })).toThrow('requires a shell')
   })
 
   it('reads a seed file on every lookup', async () => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import type { SecureContext } from 'node:tls'
-import { badOption, checkOptionTypes, errorMessage, HearsayError } from 'hearsay-common'
+import { badOption, checkOptions, errorMessage, HearsayError } from 'hearsay-common'
 import { NODE_CLOCK } from 'hearsay-common/node'
 import { checkRange, StrongClient, type StrongStore } from '../../features/strong-store/index.ts'
 import { EtcdBackend } from './backend.ts'
@@ -33,8 +33,7 @@ export interface EtcdOptions {
  * await store.close()
  */
 export function etcdStore(options: EtcdOptions): StrongStore {
-  const text = ['string'] as const
-  checkOptionTypes(options, { endpoints: ['array'], prefix: text, user: text, password: text, tls: ['object'] })
+  checkOptions(options, { endpoints: 'array', prefix: 'string', user: 'string', password: 'string', tls: 'object' })
   const { endpoints = [], prefix = 'hearsay/', user, password, tls } = options as Partial<EtcdOptions>
   const urls = Array.from(endpoints, parseEndpoint)
   checkRange({ prefix })
@@ -57,7 +56,7 @@ function parseEndpoint(endpoint: string, index: number): URL {
 }
 
 function readTls(tls: NonNullable<EtcdOptions['tls']>): SecureContext {
-  checkOptionTypes(tls, { ca: ['string'], cert: ['string'], key: ['string'] })
+  checkOptions(tls, { ca: 'string', cert: 'string', key: 'string' })
   if ((tls.cert === undefined) !== (tls.key === undefined)) throw badOption('etcd needs both "cert" and "key", or none')
   try {
     const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((path) => (path === undefined ? path : readFileSync(path)))

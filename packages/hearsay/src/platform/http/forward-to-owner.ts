@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { badOption, checkDelay, checkOptionTypes, HearsayError, type HearsayErrorCode } from 'hearsay-common'
+import { badOption, checkOptions, HearsayError, type HearsayErrorCode, integers, TIMEOUT } from 'hearsay-common'
 import type { KeyHold } from '../../features/ring/index.ts'
 import type { Member } from '../../node/api.ts'
 import { hasBody, readBudget } from './headers.ts'
@@ -195,19 +195,16 @@ function isPort(port: number): boolean {
 
 function checkArguments<Request>(ring: Owners | undefined, options: ForwardOptions<Request>): void {
   if (typeof ring?.acquire !== 'function') throw badOption('the first argument must be the result of node.ring()')
-  checkOptionTypes(options, {
-    key: ['function'],
+  checkOptions(options, {
+    key: 'function',
     port: ['number', 'string'],
-    timeoutMs: ['number'],
-    maxHops: ['number'],
-    onError: ['function'],
+    timeoutMs: TIMEOUT,
+    maxHops: integers(1),
+    onError: 'function',
   })
-  const { key, port, timeoutMs, maxHops = 1 } = options
+  const { key, port } = options
   if (typeof key !== 'function')
     throw badOption('option "key" is required: a function that returns the key of a request')
   if (typeof port === 'number' ? !isPort(port) : port !== undefined && /^\d*$/.test(port))
     throw badOption(`port is ${JSON.stringify(port)}, but must be a number from 1 to 65535, or the name of a tag`)
-  if (!Number.isInteger(maxHops) || maxHops < 1)
-    throw badOption(`maxHops is ${maxHops}, but must be a positive integer`)
-  checkDelay('timeoutMs', timeoutMs)
 }

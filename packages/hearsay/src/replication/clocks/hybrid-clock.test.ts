@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { ByteReader, ByteWriter, OptionError } from 'hearsay-common'
+import { ByteReader, ByteWriter } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { HybridClock } from './hybrid-clock.ts'
 import { compareTimestamps, type HybridTimestamp, MAX_LOGICAL, readTimestamp, writeTimestamp } from './timestamp.ts'
@@ -65,7 +65,8 @@ describe('HybridClock', () => {
   })
 
   it('requires a uint32 node id', () => {
-    for (const node of [-1, 0.5, 2 ** 32]) expect(() => new HybridClock(() => 0, { node })).toThrow(OptionError)
+    for (const node of [-1, 0.5, 2 ** 32])
+      expect(() => new HybridClock(() => 0, { node })).toThrow(expect.objectContaining({ code: 'ERR_BAD_OPTION' }))
   })
 })
 

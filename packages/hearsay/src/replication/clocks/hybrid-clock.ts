@@ -1,4 +1,4 @@
-import { resolveNumericOptions } from 'hearsay-common'
+import { integers, numbers, resolveOptions } from 'hearsay-common'
 import { compareTimestamps, MAX_CLOCK_MS, MAX_LOGICAL, type HybridTimestamp } from './timestamp.ts'
 
 /** Options for a {@link HybridClock}. */
@@ -10,11 +10,6 @@ export interface HybridClockOptions {
    * paper; chosen because synchronized clocks agree within a second, and a skew of over a minute should be reported.
    */
   readonly maxAheadMs: number
-}
-
-const LIMITS = {
-  node: { min: 0, max: 0xffffffff, integer: true },
-  maxAheadMs: { min: 0, max: Number.MAX_SAFE_INTEGER },
 }
 
 /**
@@ -32,15 +27,13 @@ export class HybridClock {
 
   /**
    * @param wallMs - Returns the wall-clock time in milliseconds since the Unix epoch.
-   * @throws {OptionError}
+   * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(wallMs: () => number, options: Pick<HybridClockOptions, 'node'> & Partial<HybridClockOptions>) {
-    this.#options = resolveNumericOptions<HybridClockOptions>(
-      'HybridClock',
-      { node: 0, maxAheadMs: 60_000 },
-      LIMITS,
-      options,
-    )
+    this.#options = resolveOptions<HybridClockOptions>('HybridClock', options, {
+      node: [0, integers(0, 0xffffffff)],
+      maxAheadMs: [60_000, numbers(0, Number.MAX_SAFE_INTEGER)],
+    })
     this.#wallMs = wallMs
     this.#last = { wallMs: 0, logical: 0, node: this.#options.node }
   }

@@ -1,6 +1,6 @@
 import type { AccrualOptions, SwimOptions } from 'hearsay'
 import { agentOptions, ConfigError, loadConfig } from 'hearsay-agent'
-import { OptionError } from 'hearsay-common'
+import { HearsayError } from 'hearsay-common'
 import { accrualOptions, swimOptions } from 'hearsay/unstable'
 import type { NodeSettings } from '../../experiments/plan/processes.ts'
 
@@ -31,7 +31,8 @@ export async function readFileSettings(file: string): Promise<FileSettings> {
   try {
     return simulated(options)
   } catch (error) {
-    if (error instanceof OptionError) throw new ConfigError(settings.get(error.owner)?.origin ?? file, error.message)
+    if (error instanceof HearsayError && error.option !== undefined)
+      throw new ConfigError(settings.get(error.option.replace(/\..*/, ''))?.origin ?? file, error.message)
     throw error
   }
 }

@@ -1,5 +1,5 @@
 import { HearsayError, type SwimOptions } from 'hearsay'
-import { formatValue, integerInRange, list, object, OptionError } from 'hearsay-common'
+import { formatValue, integerInRange, list, object } from 'hearsay-common'
 import { planNode } from 'hearsay/internal'
 import { accrualOptions, checkSchedule, type Fault, type NetworkOptions, swimOptions } from 'hearsay/unstable'
 import { createSimulation } from '../../layers/layer-cluster.ts'
@@ -45,7 +45,7 @@ const EVENT_KEYS: readonly (keyof ScenarioEvent)[] = ['at', 'node']
 /**
  * Validates a scenario and applies its defaults.
  *
- * @throws RangeError whose message starts with the field's path, or OptionError. See {@link isValidationError}.
+ * @throws RangeError whose message starts with the field's path, or `ERR_BAD_OPTION`. See {@link isValidationError}.
  */
 export function checkScenario(value: unknown): Scenario {
   const input = object(value ?? {}, 'scenario')
@@ -73,7 +73,7 @@ export function checkScenario(value: unknown): Scenario {
 
 /** Returns whether an error comes from validating a scenario. */
 export function isValidationError(error: unknown): error is Error {
-  return error instanceof RangeError || error instanceof OptionError
+  return error instanceof RangeError || (error instanceof HearsayError && error.code === 'ERR_BAD_OPTION')
 }
 
 function checkStack(value: unknown): Scenario['stack'] {

@@ -1,4 +1,4 @@
-import { errorMessage, OptionError } from 'hearsay-common'
+import { errorMessage, HearsayError } from 'hearsay-common'
 import { type Document, isCollection, isScalar, LineCounter, parseDocument } from 'yaml'
 import { ExperimentOptionError } from '../option-error.ts'
 import { checkScenario, isValidationError } from './check-scenario.ts'
@@ -40,7 +40,7 @@ function valueOf(document: Document, path: string): unknown {
 
 /** Extracts the field path from an error message that starts with, for example, `faults[2].nodes:`. */
 function fieldOf(error: Error): string[] {
-  if (error instanceof OptionError) return [error.owner, error.option]
+  if (error instanceof HearsayError && error.option !== undefined) return error.option.split('.')
   const field = error.message.split(':')[0] ?? ''
   return field.split(/[.[\]]/).filter((part) => part !== '')
 }

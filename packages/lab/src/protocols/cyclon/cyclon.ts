@@ -43,7 +43,7 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
 
   /**
    * @param view - A previous view to resume from instead of joining.
-   * @throws OptionError
+   * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(
     env: Env<CyclonMessage>,

@@ -1,4 +1,4 @@
-import { type NumberRange, OptionError, resolveNumericOptions } from 'hearsay-common'
+import { DURATION, integers, invalidOption, resolveOptions } from 'hearsay-common'
 
 /**
  * Options for Cyclon. The size defaults come from the comparison in the HyParView paper (section 5.1); the interval is
@@ -15,29 +15,18 @@ export interface CyclonOptions {
   readonly shuffleIntervalMs: number
 }
 
-/** The defaults of {@link CyclonOptions}. */
-const CYCLON_DEFAULTS: CyclonOptions = {
-  viewSize: 35,
-  shuffleSize: 14,
-  walkLength: 5,
-  shuffleIntervalMs: 10_000,
-}
-
-const SIZE: NumberRange = { min: 1, max: 1000, integer: true }
-const LIMITS = {
-  viewSize: SIZE,
-  shuffleSize: SIZE,
-  walkLength: { min: 0, max: 100, integer: true },
-  shuffleIntervalMs: { min: 1, max: 2_147_483_647 },
-}
-
 /**
  * Merges `overrides` with the defaults and validates the result.
- * @throws OptionError for the first invalid or unknown option
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option
  */
 export function cyclonOptions(overrides: Partial<CyclonOptions> = {}): CyclonOptions {
-  const options = resolveNumericOptions('cyclon', CYCLON_DEFAULTS, LIMITS, overrides)
+  const options = resolveOptions<CyclonOptions>('cyclon', overrides, {
+    viewSize: [35, integers(1, 1000)],
+    shuffleSize: [14, integers(1, 1000)],
+    walkLength: [5, integers(0, 100)],
+    shuffleIntervalMs: [10_000, DURATION],
+  })
   const { viewSize, shuffleSize } = options
   if (shuffleSize <= viewSize) return options
-  throw new OptionError('cyclon', 'shuffleSize', shuffleSize, `at most viewSize (${viewSize})`)
+  throw invalidOption('cyclon.shuffleSize', shuffleSize, `at most viewSize (${viewSize})`)
 }

@@ -17,7 +17,7 @@ export class EagerPush implements Layer<EagerGossip>, Dissemination {
   readonly #history: MessageHistory
   #sent = 0
 
-  /** @throws {OptionError} If an option is invalid. */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid. */
   constructor(env: Env<EagerGossip>, sampler: PeerSampler, options: Partial<EagerPushOptions> = {}) {
     this.#env = env
     this.#sampler = sampler

@@ -1,4 +1,4 @@
-import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
+import { COUNT, DURATION, integers, MAX_COUNT, resolveOptions } from 'hearsay-common'
 
 /**
  * Options for message repair, the anti-entropy protocol that recovers messages missed by a broadcast (Demers et al.
@@ -23,34 +23,19 @@ export interface RepairOptions {
   readonly maxPublishers: number
 }
 
-/** The default {@link RepairOptions}. */
-const REPAIR_DEFAULTS: RepairOptions = {
-  exchangeIntervalMs: 1000,
-  requestDelayMs: 200,
-  requestRetryMs: 500,
-  gapTimeoutMs: 60_000,
-  retentionMs: 60_000,
-  maxRetainedBytes: 16 * 1024 * 1024,
-  maxPublishers: 10_000,
-}
-
-const MS: NumberRange = { min: 1, max: 2_147_483_647 }
-const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
-const LIMITS = {
-  exchangeIntervalMs: MS,
-  requestDelayMs: MS,
-  requestRetryMs: MS,
-  gapTimeoutMs: MS,
-  retentionMs: MS,
-  maxRetainedBytes: { ...COUNT, min: 0 },
-  maxPublishers: COUNT,
-}
-
 /**
  * Merges overrides with the defaults and validates the result.
  *
- * @throws {OptionError} For the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option.
  */
 export function repairOptions(overrides: Partial<RepairOptions> = {}): RepairOptions {
-  return resolveNumericOptions('repair', REPAIR_DEFAULTS, LIMITS, overrides)
+  return resolveOptions<RepairOptions>('repair', overrides, {
+    exchangeIntervalMs: [1000, DURATION],
+    requestDelayMs: [200, DURATION],
+    requestRetryMs: [500, DURATION],
+    gapTimeoutMs: [60_000, DURATION],
+    retentionMs: [60_000, DURATION],
+    maxRetainedBytes: [16 * 1024 * 1024, integers(0, MAX_COUNT)],
+    maxPublishers: [10_000, COUNT],
+  })
 }

@@ -61,7 +61,7 @@ export class BroadcastRepair implements Layer<RepairMessage> {
 
   /**
    * @param below - The best-effort broadcast layer that carries publications.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
     env: Env<RepairMessage>,

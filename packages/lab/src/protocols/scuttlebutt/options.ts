@@ -1,4 +1,4 @@
-import { type NumberRange, OptionError, resolveNumericOptions } from 'hearsay-common'
+import { choices, COUNT, DURATION, invalidOption, numbers, resolveOptions } from 'hearsay-common'
 
 /**
  * Which updates to send first if not all fit: round-robin across participants (breadth) or one participant at a time
@@ -25,8 +25,8 @@ export interface FlowOptions {
   readonly burst: number
 }
 
-/** The numeric Scuttlebutt options. Defaults are not from the paper unless noted. */
-export interface ScuttlebuttNumericOptions extends FlowOptions {
+/** Options for Scuttlebutt. */
+export interface ScuttlebuttOptions extends FlowOptions {
   /** Interval between the exchanges that a node initiates, in milliseconds. Default: 1000, as in the paper. */
   readonly periodMs: number
   /** Maximum bytes of updates that one side sends per exchange, further capped at one packet. Default: 65,535. */
@@ -46,10 +46,6 @@ export interface ScuttlebuttNumericOptions extends FlowOptions {
    * one hour.
    */
   readonly forgetAfterMs: number
-}
-
-/** Options for Scuttlebutt. */
-export interface ScuttlebuttOptions extends ScuttlebuttNumericOptions {
   /** Default: `'depth'`, which performs better in the paper. */
   readonly ordering: DeltaOrdering
   /**
@@ -58,60 +54,33 @@ export interface ScuttlebuttOptions extends ScuttlebuttNumericOptions {
   readonly flowControl: boolean
 }
 
-const NUMBERS: ScuttlebuttNumericOptions = {
-  rate: 10,
-  minRate: 0.01,
-  maxRate: 10_000,
-  increase: 1.25,
-  decrease: 0.95,
-  burst: 10,
-  periodMs: 1000,
-  exchangeBytes: 65_535,
-  maxParticipants: 4096,
-  maxKeys: 1024,
-  maxKeyBytes: 256,
-  maxValueBytes: 65_536,
-  maxBytes: 64 * 1024 * 1024,
-  forgetAfterMs: 3_600_000,
-}
+const RATE = numbers(0.000001, 1e9)
 
-/** The defaults of {@link ScuttlebuttOptions}. */
-export const SCUTTLEBUTT_DEFAULTS: ScuttlebuttOptions = { ...NUMBERS, ordering: 'depth', flowControl: true }
-
-const MS: NumberRange = { min: 1, max: 2_147_483_647 }
-const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
-const RATE: NumberRange = { min: 0.000001, max: 1e9 }
-const LIMITS = {
-  rate: RATE,
-  minRate: RATE,
-  maxRate: RATE,
-  increase: RATE,
-  decrease: { min: 0.01, max: 0.999 },
-  burst: { min: 1, max: 1e6 },
-  periodMs: MS,
-  exchangeBytes: COUNT,
-  maxParticipants: COUNT,
-  maxKeys: COUNT,
-  maxKeyBytes: COUNT,
-  maxValueBytes: COUNT,
-  maxBytes: COUNT,
-  forgetAfterMs: MS,
-}
-
-/** Applies the defaults and validates the options. @throws {OptionError} For the first invalid or unknown option. */
+/** Applies the defaults and validates the options. @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option. */
 export function scuttlebuttOptions(overrides: Partial<ScuttlebuttOptions> = {}): ScuttlebuttOptions {
-  const {
-    ordering = SCUTTLEBUTT_DEFAULTS.ordering,
-    flowControl = SCUTTLEBUTT_DEFAULTS.flowControl,
-    ...rest
-  } = overrides
-  const numbers = resolveNumericOptions<ScuttlebuttNumericOptions>('scuttlebutt', NUMBERS, LIMITS, rest)
-  if (ordering !== 'depth' && ordering !== 'breadth')
-    throw new OptionError('scuttlebutt', 'ordering', ordering, 'depth or breadth')
-  if (typeof flowControl !== 'boolean')
-    throw new OptionError('scuttlebutt', 'flowControl', flowControl, 'true or false')
-  const { minRate, rate, maxRate } = numbers
+  const options = resolveOptions<ScuttlebuttOptions>('scuttlebutt', overrides, {
+    rate: [10, RATE],
+    minRate: [0.01, RATE],
+    maxRate: [10_000, RATE],
+    increase: [1.25, RATE],
+    decrease: [0.95, numbers(0.01, 0.999)],
+    burst: [10, numbers(1, 1e6)],
+    periodMs: [1000, DURATION],
+    exchangeBytes: [65_535, COUNT],
+    maxParticipants: [4096, COUNT],
+    maxKeys: [1024, COUNT],
+    maxKeyBytes: [256, COUNT],
+    maxValueBytes: [65_536, COUNT],
+    maxBytes: [64 * 1024 * 1024, COUNT],
+    forgetAfterMs: [3_600_000, DURATION],
+    ordering: ['depth', choices('depth', 'breadth')],
+    flowControl: [true, 'boolean'],
+  })
+  const { minRate, rate, maxRate } = options
   if (!(minRate <= rate && rate <= maxRate))
-    throw new OptionError('scuttlebutt', 'rate', rate, `from minRate (${minRate}) to maxRate (${maxRate})`)
-  return { ...numbers, ordering, flowControl }
+    throw invalidOption('scuttlebutt.rate', rate, `from minRate (${minRate}) to maxRate (${maxRate})`)
+  return options
 }
+
+/** The default {@link ScuttlebuttOptions}. */
+export const SCUTTLEBUTT_DEFAULTS: ScuttlebuttOptions = scuttlebuttOptions({})

@@ -2,12 +2,12 @@ import { utf8Length } from 'hearsay-common'
 import type { PeerId } from 'hearsay/unstable'
 import { isInstanceId } from './instance-id.ts'
 import type { DeltaGroup, DigestEntry, Update } from './messages.ts'
-import type { ScuttlebuttNumericOptions } from './options.ts'
+import type { ScuttlebuttOptions } from './options.ts'
 import { ParticipantMap } from './participant-map.ts'
 
 /** The limits on stored state. */
 export type ParticipantLimits = Pick<
-  ScuttlebuttNumericOptions,
+  ScuttlebuttOptions,
   'maxParticipants' | 'maxKeys' | 'maxKeyBytes' | 'maxValueBytes' | 'maxBytes' | 'forgetAfterMs'
 >
 

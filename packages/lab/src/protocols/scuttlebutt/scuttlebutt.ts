@@ -56,7 +56,7 @@ export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
   /**
    * @param generation - The number of times this node has started. The instance with the larger generation wins. 0 also
    *   works: the node then learns of its earlier instance from peers and supersedes it.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    * @throws {RangeError} If the generation is out of range.
    */
   constructor(

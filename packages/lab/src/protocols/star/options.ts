@@ -1,4 +1,4 @@
-import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
+import { DURATION, resolveOptions } from 'hearsay-common'
 
 /** Options for the star overlay. The defaults are not from a paper; they assume a latency of 100 ms. */
 export interface StarOptions {
@@ -20,21 +20,15 @@ export interface StarOptions {
   readonly leaseMs: number
 }
 
-/** The defaults of {@link StarOptions}. */
-const STAR_DEFAULTS: StarOptions = {
-  silentMs: 1000,
-  replyTimeoutMs: 1000,
-  searchIntervalMs: 1000,
-  leaseMs: 15_000,
-}
-
-const MS: NumberRange = { min: 1, max: 2_147_483_647 }
-const LIMITS = { silentMs: MS, replyTimeoutMs: MS, searchIntervalMs: MS, leaseMs: MS }
-
 /**
  * Merges `overrides` with the defaults and validates the result.
- * @throws OptionError for the first invalid or unknown option
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option
  */
 export function starOptions(overrides: Partial<StarOptions> = {}): StarOptions {
-  return resolveNumericOptions('star', STAR_DEFAULTS, LIMITS, overrides)
+  return resolveOptions<StarOptions>('star', overrides, {
+    silentMs: [1000, DURATION],
+    replyTimeoutMs: [1000, DURATION],
+    searchIntervalMs: [1000, DURATION],
+    leaseMs: [15_000, DURATION],
+  })
 }

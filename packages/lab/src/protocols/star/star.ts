@@ -39,7 +39,7 @@ export class Star implements Layer<StarMessage>, PeerSampler {
 
   /**
    * @param peers - All nodes including this one, in the same order on every node. The first is the initial hub.
-   * @throws OptionError for an invalid option; RangeError if this node is not in `peers`
+   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option; RangeError if this node is not in `peers`
    */
   constructor(env: Env<StarMessage>, peers: readonly PeerId[], options: Partial<StarOptions> = {}) {
     this.#env = env

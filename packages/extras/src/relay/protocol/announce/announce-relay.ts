@@ -83,7 +83,7 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
 
   /**
    * @param sampler - Must provide symmetric neighbors and report changes as events.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
     env: Env<AnnounceMessage>,

@@ -1,4 +1,4 @@
-import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
+import { COUNT, DELAY, DURATION, integers, MAX_COUNT, resolveOptions } from 'hearsay-common'
 
 /**
  * Options for the announce-request relay. Defaults marked "Bitcoin" are from Bitcoin Core 0.21 and later
@@ -41,46 +41,28 @@ export interface AnnounceOptions {
   readonly maxPayloadBytes: number
 }
 
-/** The default {@link AnnounceOptions}. */
-export const ANNOUNCE_DEFAULTS: AnnounceOptions = {
-  trickleMs: 2000,
-  requestTimeoutMs: 2000,
-  maxMissing: 20_000,
-  maxAnnounced: 5000,
-  maxInFlight: 100,
-  maxQueued: 20_000,
-  catchUpMs: 30_000,
-  reconcileMs: 0,
-  floodFanout: 1,
-  seenTtlMs: 600_000,
-  maxSeenIds: 100_000,
-  maxRetainedBytes: 16 * 1024 * 1024,
-  maxPayloadBytes: 1024 * 1024,
-}
-
-const MS: NumberRange = { min: 1, max: 2_147_483_647 }
-const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
-const LIMITS = {
-  trickleMs: { ...MS, min: 0 },
-  requestTimeoutMs: MS,
-  maxMissing: COUNT,
-  maxAnnounced: COUNT,
-  maxInFlight: COUNT,
-  maxQueued: COUNT,
-  catchUpMs: MS,
-  reconcileMs: { ...MS, min: 0 },
-  floodFanout: { ...COUNT, min: 0 },
-  seenTtlMs: MS,
-  maxSeenIds: COUNT,
-  maxRetainedBytes: { ...COUNT, min: 0 },
-  maxPayloadBytes: COUNT,
-}
-
 /**
  * Merges overrides with the defaults and validates the result.
  *
- * @throws {OptionError} For the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option.
  */
 export function announceOptions(overrides: Partial<AnnounceOptions> = {}): AnnounceOptions {
-  return resolveNumericOptions('announce', ANNOUNCE_DEFAULTS, LIMITS, overrides)
+  return resolveOptions<AnnounceOptions>('announce', overrides, {
+    trickleMs: [2000, DELAY],
+    requestTimeoutMs: [2000, DURATION],
+    maxMissing: [20_000, COUNT],
+    maxAnnounced: [5000, COUNT],
+    maxInFlight: [100, COUNT],
+    maxQueued: [20_000, COUNT],
+    catchUpMs: [30_000, DURATION],
+    reconcileMs: [0, DELAY],
+    floodFanout: [1, integers(0, MAX_COUNT)],
+    seenTtlMs: [600_000, DURATION],
+    maxSeenIds: [100_000, COUNT],
+    maxRetainedBytes: [16 * 1024 * 1024, integers(0, MAX_COUNT)],
+    maxPayloadBytes: [1024 * 1024, COUNT],
+  })
 }
+
+/** The default {@link AnnounceOptions}. */
+export const ANNOUNCE_DEFAULTS: AnnounceOptions = announceOptions({})

@@ -92,7 +92,7 @@ export class BatchRelay implements Layer<BatchMessage> {
 
   /**
    * @param sampler - Must provide symmetric neighbors and report changes as events.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(env: Env<BatchMessage>, sampler: PeerSampler, setup: BatchSetup, options: Partial<BatchOptions> = {}) {
     this.#env = env

@@ -1,4 +1,4 @@
-import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
+import { COUNT, DURATION, integers, MAX_COUNT, resolveOptions } from 'hearsay-common'
 
 /** Options for the batch relay. Defaults are hearsay's own unless a source is named. */
 export interface BatchOptions {
@@ -34,51 +34,27 @@ export interface BatchOptions {
   readonly maxHeaderBytes: number
 }
 
-/** The default {@link BatchOptions}. */
-export const BATCH_DEFAULTS: BatchOptions = {
-  shortIdBytes: 6,
-  maxHighBandwidthPeers: 3,
-  maxPrefilledBytes: 10_000,
-  requestTimeoutMs: 2000,
-  maxMissing: 64,
-  maxAnnounced: 16,
-  maxInFlight: 16,
-  catchUpMs: 30_000,
-  maxRetained: 10,
-  maxSeenIds: 100_000,
-  maxPooled: 100_000,
-  maxPooledBytes: 32 * 1024 * 1024,
-  maxItems: 65_536,
-  maxBatchBytes: 4 * 1024 * 1024,
-  maxHeaderBytes: 256,
-}
-
-const MS: NumberRange = { min: 1, max: 2_147_483_647 }
-const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
-const FROM_ZERO: NumberRange = { ...COUNT, min: 0 }
-const LIMITS = {
-  shortIdBytes: { min: 1, max: 6, integer: true },
-  maxHighBandwidthPeers: FROM_ZERO,
-  maxPrefilledBytes: FROM_ZERO,
-  requestTimeoutMs: MS,
-  maxMissing: COUNT,
-  maxAnnounced: COUNT,
-  maxInFlight: COUNT,
-  catchUpMs: MS,
-  maxRetained: COUNT,
-  maxSeenIds: COUNT,
-  maxPooled: COUNT,
-  maxPooledBytes: FROM_ZERO,
-  maxItems: { ...COUNT, max: 65_536 },
-  maxBatchBytes: COUNT,
-  maxHeaderBytes: { ...FROM_ZERO, max: 65_536 },
-}
-
 /**
  * Merges overrides with the defaults and validates the result.
  *
- * @throws {OptionError} For the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option.
  */
 export function batchOptions(overrides: Partial<BatchOptions> = {}): BatchOptions {
-  return resolveNumericOptions('batch', BATCH_DEFAULTS, LIMITS, overrides)
+  return resolveOptions<BatchOptions>('batch', overrides, {
+    shortIdBytes: [6, integers(1, 6)],
+    maxHighBandwidthPeers: [3, integers(0, MAX_COUNT)],
+    maxPrefilledBytes: [10_000, integers(0, MAX_COUNT)],
+    requestTimeoutMs: [2000, DURATION],
+    maxMissing: [64, COUNT],
+    maxAnnounced: [16, COUNT],
+    maxInFlight: [16, COUNT],
+    catchUpMs: [30_000, DURATION],
+    maxRetained: [10, COUNT],
+    maxSeenIds: [100_000, COUNT],
+    maxPooled: [100_000, COUNT],
+    maxPooledBytes: [32 * 1024 * 1024, integers(0, MAX_COUNT)],
+    maxItems: [65_536, integers(1, 65_536)],
+    maxBatchBytes: [4 * 1024 * 1024, COUNT],
+    maxHeaderBytes: [256, integers(0, 65_536)],
+  })
 }

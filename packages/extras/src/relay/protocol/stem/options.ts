@@ -1,4 +1,4 @@
-import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
+import { COUNT, DELAY, DURATION, integers, numbers, resolveOptions } from 'hearsay-common'
 
 /**
  * Options for the stem-and-fluff relay. Defaults follow BIP156 and its Bitcoin Core implementation where they define
@@ -33,38 +33,21 @@ export interface StemOptions {
   readonly maxPayloadBytes: number
 }
 
-/** The default {@link StemOptions}. */
-export const STEM_DEFAULTS: StemOptions = {
-  epochMs: 600_000,
-  fluffProbability: 0.1,
-  stemPeers: 2,
-  embargoMinMs: 10_000,
-  embargoMeanMs: 20_000,
-  maxEmbargoed: 1000,
-  maxEmbargoedPerPeer: 100,
-  maxSeenIds: 100_000,
-  maxPayloadBytes: 1024 * 1024 - 8,
-}
-
-const MS: NumberRange = { min: 1, max: 2_147_483_647 }
-const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
-const LIMITS = {
-  epochMs: MS,
-  fluffProbability: { min: 0, max: 1 },
-  stemPeers: { ...COUNT, max: 16 },
-  embargoMinMs: { ...MS, min: 0 },
-  embargoMeanMs: { ...MS, min: 0, max: 3_600_000 },
-  maxEmbargoed: COUNT,
-  maxEmbargoedPerPeer: COUNT,
-  maxSeenIds: COUNT,
-  maxPayloadBytes: COUNT,
-}
-
 /**
  * Merges overrides with the defaults and validates the result.
  *
- * @throws {OptionError} For the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option.
  */
 export function stemOptions(overrides: Partial<StemOptions> = {}): StemOptions {
-  return resolveNumericOptions('stem', STEM_DEFAULTS, LIMITS, overrides)
+  return resolveOptions<StemOptions>('stem', overrides, {
+    epochMs: [600_000, DURATION],
+    fluffProbability: [0.1, numbers(0, 1)],
+    stemPeers: [2, integers(1, 16)],
+    embargoMinMs: [10_000, DELAY],
+    embargoMeanMs: [20_000, numbers(0, 3_600_000)],
+    maxEmbargoed: [1000, COUNT],
+    maxEmbargoedPerPeer: [100, COUNT],
+    maxSeenIds: [100_000, COUNT],
+    maxPayloadBytes: [1024 * 1024 - 8, COUNT],
+  })
 }

@@ -72,7 +72,7 @@ export class StemRelay implements Layer, Dissemination {
    * @param createInner - Creates the broadcast layer. It may use timer kinds below 254, and its message tags must be
    *   routed to this layer.
    * @param accepts - Validates a payload that arrives on a stem. The inner layer validates the ones that it receives.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
     env: Env,

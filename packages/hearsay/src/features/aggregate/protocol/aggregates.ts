@@ -1,4 +1,4 @@
-import { OptionError } from 'hearsay-common'
+import { invalidOption } from 'hearsay-common'
 import type { LayerEvent } from '../../../core/event.ts'
 import { quantileOf } from './buckets.ts'
 import type { Bucket } from './messages.ts'
@@ -62,7 +62,7 @@ export class Aggregate {
    */
   quantile(fraction: number): number {
     if (!(typeof fraction === 'number' && fraction >= 0 && fraction <= 1))
-      throw new OptionError('Aggregate', 'fraction', fraction, 'a number from 0 to 1')
+      throw invalidOption('Aggregate.fraction', fraction, 'a number from 0 to 1')
     return Math.min(this.max, Math.max(this.min, quantileOf(this.#buckets, fraction)))
   }
 }

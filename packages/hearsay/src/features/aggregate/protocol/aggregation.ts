@@ -75,7 +75,7 @@ export class Aggregation implements Layer<AggregationMessage> {
   /** Once the node is leaving: the peers that it has yet to try. */
   #successors: PeerId[] | undefined
 
-  /** @throws OptionError */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(env: Env<AggregationMessage>, sampler: PeerSampler, options: Partial<AggregationOptions> = {}) {
     this.#env = env
     this.#sampler = sampler

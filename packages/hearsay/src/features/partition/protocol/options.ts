@@ -1,4 +1,13 @@
-import { type NumberRange, OptionError, type Overrides, resolveNumericOptions } from 'hearsay-common'
+import {
+  choices,
+  DURATION,
+  integers,
+  invalidOption,
+  type OptionTable,
+  type Overrides,
+  resolveOptions,
+  type Rule,
+} from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import type { PartitionView } from './events.ts'
 
@@ -8,8 +17,8 @@ import type { PartitionView } from './events.ts'
  */
 export type PartitionPolicy<P = PeerId> = 'serve' | 'read-only-minority' | ((view: PartitionView<P>) => boolean)
 
-/** The numeric options of the partition guard. */
-interface PartitionNumericOptions {
+/** Options for the partition guard. */
+export interface PartitionOptions<P = PeerId> {
   /**
    * The initial cluster size. No configuration is agreed until this many nodes are present. If it is lower than the
    * real size, two groups could form separately.
@@ -33,10 +42,6 @@ interface PartitionNumericOptions {
   readonly healingTimeoutMs: number
   /** The maximum number of instances to track. Default: 1024. */
   readonly maxMembers: number
-}
-
-/** Options for the partition guard. */
-export interface PartitionOptions<P = PeerId> extends PartitionNumericOptions {
   /** The write policy. Default: `serve`, which favors availability. */
   readonly policy: PartitionPolicy<P>
 }
@@ -44,49 +49,31 @@ export interface PartitionOptions<P = PeerId> extends PartitionNumericOptions {
 /** The partition options that a user passes. Only `expected` is required. */
 export type PartitionSetup<P = PeerId> = Overrides<PartitionOptions<P>> & Pick<PartitionOptions<P>, 'expected'>
 
-/** The default partition options. `expected` has no default. */
-export const PARTITION_DEFAULTS: Omit<PartitionOptions, 'expected'> = {
-  policy: 'serve',
-  periodMs: 1000,
-  missingAfterMs: 12_000,
-  settleMs: 5000,
-  forgetMs: 3_600_000,
-  healingTimeoutMs: 600_000,
-  maxMembers: 1024,
+/** The values of a `policy` option. */
+export const POLICY: Rule = [choices('serve', 'read-only-minority'), 'function']
+
+const OPTIONS: OptionTable<Omit<PartitionOptions, 'expected'>> = {
+  policy: ['serve', POLICY],
+  periodMs: [1000, DURATION],
+  missingAfterMs: [12_000, DURATION],
+  settleMs: [5000, DURATION],
+  forgetMs: [3_600_000, DURATION],
+  healingTimeoutMs: [600_000, DURATION],
+  maxMembers: [1024, integers(1, 65_536)],
 }
 
-const MS: NumberRange = { min: 1, max: 2_147_483_647 }
-const COUNT: NumberRange = { min: 1, max: 65_536, integer: true }
-const LIMITS: Readonly<Record<keyof PartitionNumericOptions, NumberRange>> = {
-  expected: COUNT,
-  periodMs: MS,
-  missingAfterMs: MS,
-  settleMs: MS,
-  forgetMs: MS,
-  healingTimeoutMs: MS,
-  maxMembers: COUNT,
-}
+/** The defaults of all options but `expected`, which is required. */
+export const PARTITION_DEFAULTS: Omit<PartitionOptions, 'expected'> = resolveOptions('partition', {}, OPTIONS)
 
 /**
  * Applies overrides to the defaults and validates the result.
- * @throws {OptionError} Naming the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` naming the first invalid or unknown option.
  */
 export function partitionOptions<P>(overrides: PartitionSetup<P>): PartitionOptions<P> {
-  const { policy: _policy, ...defaults } = PARTITION_DEFAULTS
-  const { policy = 'serve', expected, ...rest } = overrides
-  if (expected === undefined) throw new OptionError('partition', 'expected', expected, 'a number of nodes')
-  if (policy !== 'serve' && policy !== 'read-only-minority' && typeof policy !== 'function')
-    throw new OptionError('partition', 'policy', policy, 'serve, read-only-minority or a function')
-  const numbers = resolveNumericOptions<PartitionNumericOptions>('partition', { ...defaults, expected }, LIMITS, {
-    ...rest,
-    expected,
-  })
-  if (numbers.missingAfterMs < 3 * numbers.periodMs)
-    throw new OptionError(
-      'partition',
-      'missingAfterMs',
-      numbers.missingAfterMs,
-      `at least three periods (${3 * numbers.periodMs})`,
-    )
-  return { ...numbers, policy }
+  const table = { ...OPTIONS, expected: [overrides.expected, integers(1, 65_536)] } as OptionTable<PartitionOptions<P>>
+  const options = resolveOptions<PartitionOptions<P>>('partition', overrides, table)
+  const { expected, missingAfterMs, periodMs } = options
+  if (expected === undefined) throw invalidOption('partition.expected', expected, 'a number of nodes')
+  if (missingAfterMs >= 3 * periodMs) return options
+  throw invalidOption('partition.missingAfterMs', missingAfterMs, `at least three periods (${3 * periodMs})`)
 }

@@ -86,7 +86,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
    *   membership phase.
    * @param pins - Needed where peer ids are reassigned, as they are in a node.
    * @param holder - Needed for {@link setLeaseWanted}.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
     env: Env<PartitionMessage>,

@@ -1,4 +1,4 @@
-import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
+import { integers, numbers, resolveOptions } from 'hearsay-common'
 
 /** Options for large payload transfers. The defaults are not from the paper. */
 export interface TransferOptions {
@@ -25,36 +25,20 @@ export interface TransferOptions {
   readonly maxTransfers: number
 }
 
-/** The default {@link TransferOptions}. */
-export const TRANSFER_DEFAULTS: TransferOptions = {
-  window: 4,
-  maxInFlight: 24,
-  targetPeers: 12,
-  maxPeers: 48,
-  stallTimeoutMs: 5000,
-  lookupIntervalMs: 500,
-  announceDelayMs: 20,
-  maxTransfers: 256,
-}
-
-const MS: NumberRange = { min: 1, max: 100_000_000 }
-const COUNT: NumberRange = { min: 1, max: 1000, integer: true }
-const LIMITS = {
-  window: { min: 1, max: 64, integer: true },
-  maxInFlight: COUNT,
-  targetPeers: COUNT,
-  maxPeers: COUNT,
-  stallTimeoutMs: MS,
-  lookupIntervalMs: MS,
-  announceDelayMs: MS,
-  maxTransfers: COUNT,
-}
-
 /**
  * Merges overrides with the defaults and validates the result.
  *
- * @throws {OptionError} For the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option.
  */
 export function transferOptions(overrides: Partial<TransferOptions> = {}): TransferOptions {
-  return resolveNumericOptions('bulk', TRANSFER_DEFAULTS, LIMITS, overrides)
+  return resolveOptions<TransferOptions>('bulk', overrides, {
+    window: [4, integers(1, 64)],
+    maxInFlight: [24, integers(1, 1000)],
+    targetPeers: [12, integers(1, 1000)],
+    maxPeers: [48, integers(1, 1000)],
+    stallTimeoutMs: [5000, numbers(1, 100_000_000)],
+    lookupIntervalMs: [500, numbers(1, 100_000_000)],
+    announceDelayMs: [20, numbers(1, 100_000_000)],
+    maxTransfers: [256, integers(1, 1000)],
+  })
 }

@@ -54,7 +54,7 @@ export class PayloadExchange implements Layer<PayloadsMessage> {
   #isAnnounceScheduled = false
   #isPollScheduled = false
 
-  /** @throws {OptionError} If an option is invalid. */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid. */
   constructor(
     env: Env<PayloadsMessage>,
     tracker: PeerDiscovery,

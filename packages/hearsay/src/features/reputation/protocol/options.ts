@@ -1,4 +1,4 @@
-import { OptionError, type Overrides, resolveNumericOptions } from 'hearsay-common'
+import { DURATION, invalidOption, numbers, type Overrides, resolveOptions } from 'hearsay-common'
 
 /** The settings of the statistical test, and of the quarantines that follow from it. */
 export interface ReputationOptions {
@@ -18,25 +18,26 @@ export interface ReputationOptions {
   readonly maxShare: number
 }
 
-/** The default {@link ReputationOptions}. */
-export const REPUTATION_DEFAULTS: ReputationOptions = {
-  ...{ toleratedRate: 0.001, faultyRate: 0.05, threshold: 28, halfLifeMs: 3_600_000 },
-  ...{ durationMs: 60_000, maxDurationMs: 3_600_000, maxShare: 0.2 },
-}
-const RATE = { min: 1e-9, max: 0.99 }
-const TIME = { min: 1, max: 0x7fffffff }
-const LIMITS = {
-  ...{ toleratedRate: RATE, faultyRate: RATE, threshold: { min: 1, max: 1000 }, halfLifeMs: TIME },
-  ...{ durationMs: TIME, maxDurationMs: TIME, maxShare: { min: 0, max: 0.5 } },
-}
+const RATE = numbers(1e-9, 0.99)
 
-/** Validates the settings, and adds their defaults. @throws {OptionError} */
+/** Validates the settings, and adds their defaults. @throws {HearsayError} `ERR_BAD_OPTION` */
 export function reputationOptions(overrides: Overrides<ReputationOptions> = {}): ReputationOptions {
-  const options = resolveNumericOptions('reputation', REPUTATION_DEFAULTS, LIMITS, overrides)
+  const options = resolveOptions<ReputationOptions>('reputation', overrides, {
+    toleratedRate: [0.001, RATE],
+    faultyRate: [0.05, RATE],
+    threshold: [28, numbers(1, 1000)],
+    halfLifeMs: [3_600_000, DURATION],
+    durationMs: [60_000, DURATION],
+    maxDurationMs: [3_600_000, DURATION],
+    maxShare: [0.2, numbers(0, 0.5)],
+  })
   const { faultyRate, toleratedRate, durationMs, maxDurationMs } = options
   if (faultyRate <= toleratedRate)
-    throw new OptionError('reputation', 'faultyRate', faultyRate, `above toleratedRate (${toleratedRate})`)
+    throw invalidOption('reputation.faultyRate', faultyRate, `above toleratedRate (${toleratedRate})`)
   if (durationMs > maxDurationMs)
-    throw new OptionError('reputation', 'durationMs', durationMs, `at most maxDurationMs (${maxDurationMs})`)
+    throw invalidOption('reputation.durationMs', durationMs, `at most maxDurationMs (${maxDurationMs})`)
   return options
 }
+
+/** The default {@link ReputationOptions}. */
+export const REPUTATION_DEFAULTS: ReputationOptions = reputationOptions({})

@@ -76,7 +76,7 @@ export class MultiplexedStore {
   #isTicking = false
   #unsavedBytes = 0
 
-  /** @param id - Unique among the stores that the node has ever opened. @throws {OptionError} */
+  /** @param id - Unique among the stores that the node has ever opened. @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(
     env: Env,
     ports: StoreMultiplexerPorts,

@@ -44,7 +44,7 @@ export class StoreMultiplexer implements Layer<StoreMultiplexerMessage> {
   /**
    * Opens a store from its storage and starts looking for peers.
    * @throws {Error} If the store is already open.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   open(name: string, setup: MultiplexedStoreSetup, options: Partial<StoreOptions> = {}): MultiplexedStore {
     if (this.#byWireId.has(storeWireId(name))) throw new Error(`store "${name}" is already open`)

@@ -1,4 +1,4 @@
-import { type Overrides, resolveNumericOptions } from 'hearsay-common'
+import { integers, MAX_DELAY_MS, numbers, type Overrides, resolveOptions } from 'hearsay-common'
 
 /** How long, and up to what size, a node keeps topic messages for subscribers that have missed them. */
 export interface RetentionOptions {
@@ -11,19 +11,17 @@ export interface RetentionOptions {
   readonly maxRetainedBytes: number
 }
 
-/** The default {@link RetentionOptions}. */
-export const RETENTION_DEFAULTS: RetentionOptions = { retentionMs: 60_000, maxRetainedBytes: 64 * 1024 * 1024 }
-
-const LIMITS = {
-  retentionMs: { min: 1000, max: 2_147_483_647 },
-  maxRetainedBytes: { min: 0, max: 0x10_0000_0000, integer: true },
-}
-
 /**
  * Merges overrides with the defaults and validates the result.
  *
- * @throws {OptionError} For the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option.
  */
 export function retentionOptions(overrides: Overrides<RetentionOptions> = {}): RetentionOptions {
-  return resolveNumericOptions('broadcasts', RETENTION_DEFAULTS, LIMITS, overrides)
+  return resolveOptions<RetentionOptions>('broadcasts', overrides, {
+    retentionMs: [60_000, numbers(1000, MAX_DELAY_MS)],
+    maxRetainedBytes: [64 * 1024 * 1024, integers(0, 0x10_0000_0000)],
+  })
 }
+
+/** The default {@link RetentionOptions}. */
+export const RETENTION_DEFAULTS: RetentionOptions = retentionOptions({})

@@ -1,4 +1,4 @@
-import { OptionError, resolveNumericOptions } from 'hearsay-common'
+import { invalidOption, numbers, type OptionTable, resolveOptions } from 'hearsay-common'
 
 /** Options for {@link AdaptiveThreshold}. The defaults are not from a paper. */
 export interface AdaptiveThresholdOptions {
@@ -14,25 +14,19 @@ export interface AdaptiveThresholdOptions {
   readonly step: number
 }
 
-/** The default options of {@link AdaptiveThreshold}. */
-export const ADAPTIVE_THRESHOLD_DEFAULTS: AdaptiveThresholdOptions = {
-  targetIntervalMs: 3_600_000,
-  start: 8,
-  min: 1,
-  max: 16,
-  step: 0.5,
+const OPTIONS: OptionTable<AdaptiveThresholdOptions> = {
+  targetIntervalMs: [3_600_000, numbers(1)],
+  start: [8, numbers(0, 1000)],
+  min: [1, numbers(0, 1000)],
+  max: [16, numbers(0, 1000)],
+  step: [0.5, numbers(1e-6, 1000)],
 }
+
+/** The default options of {@link AdaptiveThreshold}. */
+export const ADAPTIVE_THRESHOLD_DEFAULTS: AdaptiveThresholdOptions = resolveOptions('AdaptiveThreshold', {}, OPTIONS)
 
 /** A confirmed failure lowers the threshold by this fraction of a step, so that false alarms dominate. */
 const FAILURE_STEPS = 0.25
-const PHI = { min: 0, max: 1000 }
-const LIMITS = {
-  targetIntervalMs: { min: 1, max: Number.POSITIVE_INFINITY },
-  start: PHI,
-  min: PHI,
-  max: PHI,
-  step: { min: 1e-6, max: 1000 },
-}
 
 /**
  * A φ threshold that adapts to reach a target false alarm rate.
@@ -54,12 +48,12 @@ export class AdaptiveThreshold {
   #falseAlarms = 0
   #observedMs = 0
 
-  /** @throws {OptionError} If an option is invalid. */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid. */
   constructor(options: Partial<AdaptiveThresholdOptions> = {}) {
-    this.#options = resolveNumericOptions('AdaptiveThreshold', ADAPTIVE_THRESHOLD_DEFAULTS, LIMITS, options)
+    this.#options = resolveOptions<AdaptiveThresholdOptions>('AdaptiveThreshold', options, OPTIONS)
     const { start, min, max } = this.#options
     if (start < min || start > max) {
-      throw new OptionError('AdaptiveThreshold', 'start', start, `from min (${min}) to max (${max})`)
+      throw invalidOption('AdaptiveThreshold.start', start, `from min (${min}) to max (${max})`)
     }
     this.#value = start
   }

@@ -1,5 +1,5 @@
-import { resolveNumericOptions } from 'hearsay-common'
-import { COUNT, MS, POSITIVE_MS, THRESHOLD } from './limits.ts'
+import { numbers, type OptionTable, resolveOptions } from 'hearsay-common'
+import { POSITIVE_MS, SIZE, THRESHOLD } from './limits.ts'
 import { logisticPhi } from './logistic-tail.ts'
 import { NormalAccrual } from './normal-accrual.ts'
 
@@ -19,22 +19,16 @@ export interface AkkaPhiOptions {
   readonly firstIntervalMs: number
 }
 
-/** The default options of {@link AkkaPhiAccrual}, as in Akka Cluster. */
-export const AKKA_PHI_DEFAULTS: AkkaPhiOptions = {
-  threshold: 8,
-  windowSize: 1000,
-  minDeviationMs: 100,
-  acceptablePauseMs: 3000,
-  firstIntervalMs: 1000,
+const OPTIONS: OptionTable<AkkaPhiOptions> = {
+  threshold: [8, THRESHOLD],
+  windowSize: [1000, SIZE],
+  minDeviationMs: [100, POSITIVE_MS],
+  acceptablePauseMs: [3000, numbers(0)],
+  firstIntervalMs: [1000, POSITIVE_MS],
 }
 
-const LIMITS = {
-  threshold: THRESHOLD,
-  windowSize: COUNT,
-  minDeviationMs: POSITIVE_MS,
-  acceptablePauseMs: MS,
-  firstIntervalMs: POSITIVE_MS,
-}
+/** The default options of {@link AkkaPhiAccrual}, as in Akka Cluster. */
+export const AKKA_PHI_DEFAULTS: AkkaPhiOptions = resolveOptions('AkkaPhiAccrual', {}, OPTIONS)
 
 /**
  * The φ accrual detector of Akka and Pekko. It uses a logistic approximation of the normal tail, tolerates a fixed
@@ -48,9 +42,9 @@ const LIMITS = {
 export class AkkaPhiAccrual extends NormalAccrual {
   readonly #acceptablePauseMs: number
 
-  /** @throws {OptionError} If an option is invalid. */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid. */
   constructor(options: Partial<AkkaPhiOptions> = {}) {
-    const checked = resolveNumericOptions('AkkaPhiAccrual', AKKA_PHI_DEFAULTS, LIMITS, options)
+    const checked = resolveOptions<AkkaPhiOptions>('AkkaPhiAccrual', options, OPTIONS)
     super(checked)
     this.#acceptablePauseMs = checked.acceptablePauseMs
   }

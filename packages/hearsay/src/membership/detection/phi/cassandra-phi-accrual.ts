@@ -1,8 +1,8 @@
-import { LOG10_E, resolveNumericOptions } from 'hearsay-common'
+import { LOG10_E, numbers, type OptionTable, resolveOptions } from 'hearsay-common'
 import type { AccrualDetector } from './accrual-detector.ts'
 import { ArrivalTracker } from './arrival-tracker.ts'
 import { ArrivalWindow } from './arrival-window.ts'
-import { COUNT, MS, POSITIVE_MS, THRESHOLD } from './limits.ts'
+import { POSITIVE_MS, SIZE, THRESHOLD } from './limits.ts'
 import { LocalPauseGuard } from './local-pause-guard.ts'
 
 /**
@@ -27,22 +27,16 @@ export interface CassandraPhiOptions {
   readonly maxLocalPauseMs: number
 }
 
-/** The default options of {@link CassandraPhiAccrual}, as in Cassandra. */
-export const CASSANDRA_PHI_DEFAULTS: CassandraPhiOptions = {
-  threshold: 8,
-  windowSize: 1000,
-  firstIntervalMs: 2000,
-  maxIntervalMs: 2000,
-  maxLocalPauseMs: 5000,
+const OPTIONS: OptionTable<CassandraPhiOptions> = {
+  threshold: [8, THRESHOLD],
+  windowSize: [1000, SIZE],
+  firstIntervalMs: [2000, POSITIVE_MS],
+  maxIntervalMs: [2000, numbers(0)],
+  maxLocalPauseMs: [5000, numbers(0)],
 }
 
-const LIMITS = {
-  threshold: THRESHOLD,
-  windowSize: COUNT,
-  firstIntervalMs: POSITIVE_MS,
-  maxIntervalMs: MS,
-  maxLocalPauseMs: MS,
-}
+/** The default options of {@link CassandraPhiAccrual}, as in Cassandra. */
+export const CASSANDRA_PHI_DEFAULTS: CassandraPhiOptions = resolveOptions('CassandraPhiAccrual', {}, OPTIONS)
 
 /** Not in Cassandra. Avoids division by zero when all heartbeats arrive at the same instant. */
 const MIN_MEAN_MS = 1e-3
@@ -63,9 +57,9 @@ export class CassandraPhiAccrual implements AccrualDetector {
   readonly #window: ArrivalWindow
   readonly #guard: LocalPauseGuard
 
-  /** @throws {OptionError} If an option is invalid. */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid. */
   constructor(options: Partial<CassandraPhiOptions> = {}) {
-    this.#options = resolveNumericOptions('CassandraPhiAccrual', CASSANDRA_PHI_DEFAULTS, LIMITS, options)
+    this.#options = resolveOptions<CassandraPhiOptions>('CassandraPhiAccrual', options, OPTIONS)
     this.#window = new ArrivalWindow(this.#options.windowSize)
     this.#guard = new LocalPauseGuard(this.#options.maxLocalPauseMs)
   }

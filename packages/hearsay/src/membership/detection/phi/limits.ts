@@ -1,10 +1,12 @@
-import type { NumberRange } from 'hearsay-common'
+import { type Constraint, integers, MAX_DELAY_MS, numbers } from 'hearsay-common'
 
-/** The range of a φ threshold. Above 1000, no failure would ever be detected. */
-export const THRESHOLD: NumberRange = { min: 1e-3, max: 1000 }
+/** The lowest φ threshold. */
+export const MIN_THRESHOLD = 1e-3
+/** The highest φ threshold. Above it, no failure would ever be detected. */
+export const MAX_THRESHOLD = 1000
+/** The range of a φ threshold. */
+export const THRESHOLD: Constraint = numbers(MIN_THRESHOLD, MAX_THRESHOLD)
 /** The range of a count, such as the window size (8 bytes per interval). */
-export const COUNT: NumberRange = { min: 1, max: 100_000, integer: true }
-/** The range of a duration that may be zero or infinite. */
-export const MS: NumberRange = { min: 0, max: Number.POSITIVE_INFINITY }
+export const SIZE: Constraint = integers(1, 100_000)
 /** The range of a duration used as a divisor: from one nanosecond to the maximum timer delay. */
-export const POSITIVE_MS: NumberRange = { min: 1e-6, max: 2_147_483_647 }
+export const POSITIVE_MS: Constraint = numbers(1e-6, MAX_DELAY_MS)

@@ -1,5 +1,5 @@
-import { log10UpperTail, resolveNumericOptions } from 'hearsay-common'
-import { COUNT, MS, POSITIVE_MS, THRESHOLD } from './limits.ts'
+import { log10UpperTail, numbers, type OptionTable, resolveOptions } from 'hearsay-common'
+import { POSITIVE_MS, SIZE, THRESHOLD } from './limits.ts'
 import { NormalAccrual } from './normal-accrual.ts'
 
 /** Options for {@link PhiAccrual}. */
@@ -22,22 +22,16 @@ export interface PhiAccrualOptions {
   readonly maxIntervalMs: number
 }
 
-/** The default options of {@link PhiAccrual}. */
-export const PHI_ACCRUAL_DEFAULTS: PhiAccrualOptions = {
-  threshold: 8,
-  windowSize: 1000,
-  minDeviationMs: 10,
-  firstIntervalMs: 1000,
-  maxIntervalMs: Number.POSITIVE_INFINITY,
+const OPTIONS: OptionTable<PhiAccrualOptions> = {
+  threshold: [8, THRESHOLD],
+  windowSize: [1000, SIZE],
+  minDeviationMs: [10, POSITIVE_MS],
+  firstIntervalMs: [1000, POSITIVE_MS],
+  maxIntervalMs: [Number.POSITIVE_INFINITY, numbers(0)],
 }
 
-const LIMITS = {
-  threshold: THRESHOLD,
-  windowSize: COUNT,
-  minDeviationMs: POSITIVE_MS,
-  firstIntervalMs: POSITIVE_MS,
-  maxIntervalMs: MS,
-}
+/** The default options of {@link PhiAccrual}. */
+export const PHI_ACCRUAL_DEFAULTS: PhiAccrualOptions = resolveOptions('PhiAccrual', {}, OPTIONS)
 
 /**
  * The φ accrual failure detector of Hayashibara, Défago, Yared and Katayama (SRDS 2004). It models intervals as
@@ -51,9 +45,9 @@ const LIMITS = {
 export class PhiAccrual extends NormalAccrual {
   readonly #maxIntervalMs: number
 
-  /** @throws {OptionError} If an option is invalid. */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid. */
   constructor(options: Partial<PhiAccrualOptions> = {}) {
-    const checked = resolveNumericOptions('PhiAccrual', PHI_ACCRUAL_DEFAULTS, LIMITS, options)
+    const checked = resolveOptions<PhiAccrualOptions>('PhiAccrual', options, OPTIONS)
     super(checked)
     this.#maxIntervalMs = checked.maxIntervalMs
   }

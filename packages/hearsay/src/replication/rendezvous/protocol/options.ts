@@ -1,4 +1,4 @@
-import { type NumberRange, resolveNumericOptions } from 'hearsay-common'
+import { integers, numbers, resolveOptions } from 'hearsay-common'
 
 /** Options for the rendezvous layer. The defaults are not from a paper. */
 export interface RendezvousOptions {
@@ -17,29 +17,16 @@ export interface RendezvousOptions {
   readonly maxReturned: number
 }
 
-/** The defaults of {@link RendezvousOptions}. */
-export const RENDEZVOUS_DEFAULTS: RendezvousOptions = {
-  trackers: 3,
-  renewMs: 30_000,
-  maxInterests: 4096,
-  maxListed: 64,
-  maxReturned: 16,
-}
-
-const MS: NumberRange = { min: 1, max: 1_000_000_000 }
-const COUNT: NumberRange = { min: 1, max: 1_000_000, integer: true }
-const LIMITS = {
-  trackers: COUNT,
-  renewMs: MS,
-  maxInterests: COUNT,
-  maxListed: COUNT,
-  maxReturned: { min: 1, max: 64, integer: true },
-}
-
 /**
  * Merges `overrides` with the defaults and validates the result.
- * @throws OptionError for the first invalid or unknown option
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option
  */
 export function rendezvousOptions(overrides: Partial<RendezvousOptions> = {}): RendezvousOptions {
-  return resolveNumericOptions('rendezvous', RENDEZVOUS_DEFAULTS, LIMITS, overrides)
+  return resolveOptions<RendezvousOptions>('rendezvous', overrides, {
+    trackers: [3, integers(1, 1_000_000)],
+    renewMs: [30_000, numbers(1, 1_000_000_000)],
+    maxInterests: [4096, integers(1, 1_000_000)],
+    maxListed: [64, integers(1, 1_000_000)],
+    maxReturned: [16, integers(1, 64)],
+  })
 }

@@ -63,7 +63,7 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   /**
    * @param name - This node's member name.
    * @param missing - Default: a member that has failed is gone.
-   * @throws OptionError
+   * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(
     env: Env<RendezvousMessage>,

@@ -1,13 +1,13 @@
-import { HearsayError, OptionError } from 'hearsay-common'
+import { HearsayError, invalidOption } from 'hearsay-common'
 import type { ReplicaContext } from './crdt.ts'
 
 /** The amount that the application has added to each replica's state. */
 const ADDED = new WeakMap<object, number>()
 
-/** Returns `amount`. @throws {OptionError} Unless it is an integer from 1 to 2^53 - 1. */
+/** Returns `amount`. @throws {HearsayError} `ERR_BAD_OPTION` unless it is an integer from 1 to 2^53 - 1. */
 export function validateAmount(owner: string, amount: number): number {
   if (Number.isSafeInteger(amount) && amount > 0) return amount
-  throw new OptionError(owner, 'amount', amount, 'an integer from 1 to 2^53 - 1')
+  throw invalidOption(`${owner}.amount`, amount, 'an integer from 1 to 2^53 - 1')
 }
 
 /**

@@ -1,5 +1,4 @@
 import fc from 'fast-check'
-import { OptionError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { createReplicas, exchange } from '../../../../../../../test/support/replicas.ts'
 import { BoundedCounter } from './bounded-counter.ts'
@@ -71,7 +70,8 @@ describe('BoundedCounter', () => {
 
   it('rejects invalid amounts and recipients', () => {
     const [{ value }] = createReplicas(BoundedCounter, 'a') as [TestReplica]
-    for (const amount of [0, -1, 0.5, Number.NaN]) expect(() => value.take(amount)).toThrow(OptionError)
-    expect(() => value.transfer('', 1)).toThrow(OptionError)
+    for (const amount of [0, -1, 0.5, Number.NaN])
+      expect(() => value.take(amount)).toThrow(expect.objectContaining({ code: 'ERR_BAD_OPTION' }))
+    expect(() => value.transfer('', 1)).toThrow(expect.objectContaining({ code: 'ERR_BAD_OPTION' }))
   })
 })

@@ -1,4 +1,4 @@
-import { exp, ln, OptionError } from 'hearsay-common'
+import { exp, invalidOption, ln } from 'hearsay-common'
 import { CounterTable, increment } from './counter-table.ts'
 import type { ReplicaContext } from './crdt.ts'
 
@@ -34,22 +34,22 @@ export class DdSketch {
 
   /**
    * Adds a value. Magnitudes below 1e-300 count as zero.
-   * @throws {OptionError} Unless the value is between -1e300 and 1e300.
+   * @throws {HearsayError} `ERR_BAD_OPTION` unless the value is between -1e300 and 1e300.
    */
   add(value: number): void {
     if (!(typeof value === 'number' && Math.abs(value) <= 1e300))
-      throw new OptionError('DdSketch', 'value', value, 'a number from -1e300 to 1e300')
+      throw invalidOption('DdSketch.value', value, 'a number from -1e300 to 1e300')
     increment(this.#context, bucketOf(value), 1)
   }
 
   /**
    * Returns the value below which the given fraction of all values lie, or NaN if the sketch is empty. `quantile(0.5)`
    * is the median.
-   * @throws {OptionError} Unless `fraction` is between 0 and 1.
+   * @throws {HearsayError} `ERR_BAD_OPTION` unless `fraction` is between 0 and 1.
    */
   quantile(fraction: number): number {
     if (!(typeof fraction === 'number' && fraction >= 0 && fraction <= 1))
-      throw new OptionError('DdSketch', 'fraction', fraction, 'a number from 0 to 1')
+      throw invalidOption('DdSketch.fraction', fraction, 'a number from 0 to 1')
     let before = fraction * (this.count - 1)
     for (const [value, count] of this.#histogram()) {
       before -= count

@@ -1,4 +1,4 @@
-import { HearsayError, OptionError } from 'hearsay-common'
+import { badOption, HearsayError } from 'hearsay-common'
 import { addWithinLimit, validateAmount } from './amount.ts'
 import type { CrdtHooks, ReplicaContext } from './crdt.ts'
 import { type Account, NEW_ACCOUNT, nextVersion, plus, withEntry } from './escrow-account.ts'
@@ -96,7 +96,7 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
 
   /**
    * Adds units and gives this replica the right to spend them.
-   * @throws {OptionError} Unless `amount` is a positive integer.
+   * @throws {HearsayError} `ERR_BAD_OPTION` unless `amount` is a positive integer.
    * @throws {HearsayError} `ERR_TOO_LARGE` if this replica would hold more than 2^53 - 1 units of its own adding; `ERR_CLOSED`.
    */
   add(amount = 1): void {
@@ -110,7 +110,7 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   /**
    * Spends `amount` units, or none if too few are available. In that case it requests more from its witnesses or from
    * another replica, and the result's `reason` says whether to retry. The handle's `take()` waits and retries for you.
-   * @throws {OptionError} Unless `amount` is a positive integer.
+   * @throws {HearsayError} `ERR_BAD_OPTION` unless `amount` is a positive integer.
    * @throws {HearsayError} `ERR_CLOSED`
    */
   take(amount = 1): EscrowResult {
@@ -123,7 +123,7 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   /**
    * Transfers the right to spend `amount` units to the replica with the id `to`. If that replica has closed, the units
    * come back. If too few units are available, it requests more, like {@link take}.
-   * @throws {OptionError} If the id is invalid or `amount` is not a positive integer.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the id is invalid or `amount` is not a positive integer.
    * @throws {HearsayError} `ERR_CLOSED`
    */
   transfer(to: string, amount: number): EscrowResult {
@@ -148,7 +148,7 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
    *
    * @param replicas - Replica ids, usually from {@link stranded}.
    * @returns The number of units that this replica has gained.
-   * @throws {OptionError} Unless `replicas` is an array of the ids of other replicas.
+   * @throws {HearsayError} `ERR_BAD_OPTION` unless `replicas` is an array of the ids of other replicas.
    * @throws {HearsayError} `ERR_CLOSED`
    * @example
    * const tickets = node.crdt('tickets', Stock).value
@@ -243,10 +243,10 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
       )
   }
 
-  #reclaimError(argument: string, value: unknown, expected: string): OptionError {
+  #reclaimError(argument: string, value: unknown, expected: string): HearsayError {
     const actual = typeof value === 'string' ? `"${value}"` : `of type ${typeof value}`
     const message = `the argument ${argument} of reclaim() is ${actual}, but must be ${expected}`
-    return new OptionError(this.#owner, argument, value, expected, message)
+    return badOption(message, `${this.#owner}.${argument}`)
   }
 
   #rightsOf(replica: string): number {

@@ -24,7 +24,7 @@ export class GCounter {
     return this.#context.state.total
   }
 
-  /** Increments the counter. @throws {OptionError} Unless `amount` is a positive integer. */
+  /** Increments the counter. @throws {HearsayError} `ERR_BAD_OPTION` unless `amount` is a positive integer. */
   add(amount = 1): void {
     increment(this.#context, '', validateAmount('GCounter', amount))
   }

@@ -1,4 +1,4 @@
-import { checkString, decodeUtf8, encodeUtf8, hasLoneSurrogate, HearsayError, OptionError } from 'hearsay-common'
+import { checkString, decodeUtf8, encodeUtf8, hasLoneSurrogate, HearsayError, invalidOption } from 'hearsay-common'
 
 /** Returns the key or item. @throws {HearsayError} `ERR_BAD_KEY` if it has a lone surrogate. */
 export function checkKey(key: string): string {
@@ -10,10 +10,10 @@ export function checkKey(key: string): string {
 /** The prefix of names that CRDT types use internally. Replica ids must not start with it. */
 const RESERVED = '\0'
 
-/** Returns the replica id. @throws {OptionError} If it is empty, reserved or not well-formed Unicode. */
+/** Returns the replica id. @throws {HearsayError} `ERR_BAD_OPTION` if it is empty, reserved or not well-formed Unicode. */
 export function validateReplicaId(owner: string, name: string): string {
   if (checkString('a replica id', name) !== '' && !name.startsWith(RESERVED) && decodeUtf8(encodeUtf8(name)) === name)
     return name
   const expected = 'a non-empty, well-formed string that does not start with a NUL character'
-  throw new OptionError(owner, 'replica', JSON.stringify(name), expected)
+  throw invalidOption(`${owner}.replica`, JSON.stringify(name), expected)
 }

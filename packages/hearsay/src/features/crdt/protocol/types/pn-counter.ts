@@ -1,4 +1,4 @@
-import { OptionError } from 'hearsay-common'
+import { invalidOption } from 'hearsay-common'
 import { writerWithRoom } from './amount.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { DotStore } from './dot-store.ts'
@@ -29,9 +29,9 @@ export class PnCounter {
     return this.#context.state.sumAt(this.#path)
   }
 
-  /** Adds `amount`, which may be negative. @throws {OptionError} Unless it is a safe integer. */
+  /** Adds `amount`, which may be negative. @throws {HearsayError} `ERR_BAD_OPTION` unless it is a safe integer. */
   add(amount = 1): void {
-    if (!Number.isSafeInteger(amount)) throw new OptionError('PnCounter', 'amount', amount, 'an integer below 2^53')
+    if (!Number.isSafeInteger(amount)) throw invalidOption('PnCounter.amount', amount, 'an integer below 2^53')
     const { state } = this.#context
     const writer = writerWithRoom(this.#context, amount, (id) => state.totalOf(id, this.#path))
     this.#context.apply(state.addDelta(writer, this.#path, amount))

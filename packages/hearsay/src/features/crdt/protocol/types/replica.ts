@@ -53,7 +53,7 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
   readonly #onClockSkew: ((aheadMs: number) => void) | undefined
   #isEmpty: boolean
 
-  /** @throws {OptionError} If the replica id is invalid. */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if the replica id is invalid. */
   constructor(type: Crdt<S, Api>, { replica, clock, state, onDelta, onClockSkew, reuse }: CrdtReplicaOptions<S>) {
     this.replica = validateReplicaId('Replica', replica)
     this.clock = clock

@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { OptionError, randomInt, Rng } from 'hearsay-common'
+import { randomInt, Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { createReplicas, exchange } from '../../../../../../../test/support/replicas.ts'
 import type { CounterTable } from './counter-table.ts'
@@ -87,7 +87,8 @@ describe('DdSketch', () => {
   it('returns NaN when empty and rejects invalid arguments', () => {
     const [{ value }] = createReplicas(DdSketch, 'a') as [CrdtReplica<CounterTable, DdSketch>]
     expect(value.quantile(0.5)).toBeNaN()
-    for (const bad of [Number.NaN, Number.POSITIVE_INFINITY]) expect(() => value.add(bad)).toThrow(OptionError)
+    for (const bad of [Number.NaN, Number.POSITIVE_INFINITY])
+      expect(() => value.add(bad)).toThrow(expect.objectContaining({ code: 'ERR_BAD_OPTION' }))
     expect(() => value.quantile(50)).toThrow('DdSketch.fraction is 50')
   })
 })

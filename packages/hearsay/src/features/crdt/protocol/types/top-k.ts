@@ -1,4 +1,4 @@
-import { OptionError } from 'hearsay-common'
+import { invalidOption } from 'hearsay-common'
 import { addWithinLimit, validateAmount, writerWithRoom } from './amount.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { checkKey } from './names.ts'
@@ -40,7 +40,7 @@ export class TopK {
 
   /**
    * Counts an item. The resulting delta contains all of this replica's counters.
-   * @throws {OptionError} Unless `times` is a positive integer.
+   * @throws {HearsayError} `ERR_BAD_OPTION` unless `times` is a positive integer.
    */
   add(item: string, times = 1): void {
     const context = this.#context
@@ -52,7 +52,7 @@ export class TopK {
 
   /** Returns up to `limit` items, most frequent first. */
   top(limit: number): FrequentItem[] {
-    if (!(typeof limit === 'number' && limit >= 0)) throw new OptionError('TopK', 'limit', limit, 'a number from 0')
+    if (!(typeof limit === 'number' && limit >= 0)) throw invalidOption('TopK.limit', limit, 'a number from 0')
     return sumCounters(this.#context.state.all()).slice(0, limit)
   }
 }

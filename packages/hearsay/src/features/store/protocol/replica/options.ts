@@ -1,4 +1,4 @@
-import { type NumberRange, type Overrides, resolveNumericOptions } from 'hearsay-common'
+import { integers, numbers, type Overrides, resolveOptions } from 'hearsay-common'
 
 /** The numeric store options. `tombstoneMs`, `maxValueBytes`, `maxKeys` and `causalMs` should be equal on all nodes. */
 export interface StoreOptions {
@@ -44,32 +44,20 @@ export const MAX_RECORD_BYTES: number = 3 * MAX_VALUE_BYTES
 /** The largest record that a merge may create. A larger one could not be sent. */
 export const MAX_MERGED_BYTES: number = 2 * MAX_RECORD_BYTES
 
-/** The default store options. */
-export const STORE_DEFAULTS: StoreOptions = {
-  periodMs: 1000,
-  fanout: 4,
-  bytesPerSecond: 134_217_728,
-  regionBytesPerSecond: 8_388_608,
-  tombstoneMs: 31 * DAY_MS,
-  maxValueBytes: 1_048_576,
-  maxKeys: 10_000_000,
-  causalMs: 600_000,
-  maxClockSkewMs: 60_000,
-}
-
-const LIMITS: Record<keyof StoreOptions, NumberRange> = {
-  periodMs: { min: 1, max: DAY_MS },
-  fanout: { min: 0, max: 64, integer: true },
-  bytesPerSecond: { min: 1000, max: Number.MAX_SAFE_INTEGER },
-  regionBytesPerSecond: { min: 1000, max: Number.MAX_SAFE_INTEGER },
-  tombstoneMs: { min: 1000, max: MAX_TOMBSTONE_MS, integer: true },
-  maxValueBytes: { min: 0, max: MAX_VALUE_BYTES, integer: true },
-  maxKeys: { min: 1, max: 1_000_000_000, integer: true },
-  causalMs: { min: 1, max: DAY_MS, integer: true },
-  maxClockSkewMs: { min: 0, max: DAY_MS },
-}
-
-/** Applies the defaults and validates the options. @throws {OptionError} For the first invalid or unknown option. */
+/** Applies the defaults and validates the options. @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option. */
 export function storeOptions(overrides: Overrides<StoreOptions>): StoreOptions {
-  return resolveNumericOptions('store', STORE_DEFAULTS, LIMITS, overrides)
+  return resolveOptions<StoreOptions>('store', overrides, {
+    periodMs: [1000, numbers(1, DAY_MS)],
+    fanout: [4, integers(0, 64)],
+    bytesPerSecond: [134_217_728, numbers(1000, Number.MAX_SAFE_INTEGER)],
+    regionBytesPerSecond: [8_388_608, numbers(1000, Number.MAX_SAFE_INTEGER)],
+    tombstoneMs: [31 * DAY_MS, integers(1000, MAX_TOMBSTONE_MS)],
+    maxValueBytes: [1_048_576, integers(0, MAX_VALUE_BYTES)],
+    maxKeys: [10_000_000, integers(1, 1_000_000_000)],
+    causalMs: [600_000, integers(1, DAY_MS)],
+    maxClockSkewMs: [60_000, numbers(0, DAY_MS)],
+  })
 }
+
+/** The default {@link StoreOptions}. */
+export const STORE_DEFAULTS: StoreOptions = storeOptions({})

@@ -99,7 +99,7 @@ export class StoreReplica implements Layer<StoreMessage> {
 
   /**
    * @param sampler - The other replicas in this node's region.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
     env: Env<StoreMessage>,

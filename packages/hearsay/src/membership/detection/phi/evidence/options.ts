@@ -1,8 +1,8 @@
-import { OptionError, type Overrides, resolveNumericOptions } from 'hearsay-common'
+import { MAX_DELAY_MS, numbers, type Overrides, resolveOptions } from 'hearsay-common'
 import type { AdaptiveThresholdOptions } from '../../adaptive-threshold/adaptive-threshold.ts'
 import { AKKA_PHI_DEFAULTS, AkkaPhiAccrual } from '../akka-phi-accrual.ts'
 import type { HeartbeatOptions } from '../heartbeats/options.ts'
-import { COUNT, MS, POSITIVE_MS, THRESHOLD } from '../limits.ts'
+import { MAX_THRESHOLD, MIN_THRESHOLD, POSITIVE_MS, SIZE, THRESHOLD } from '../limits.ts'
 
 /**
  * Options for heartbeat monitoring, which feeds suspicions to SWIM. Each peer is monitored with an
@@ -49,61 +49,43 @@ export interface AdaptiveAccrualOptions {
   readonly step: number
 }
 
-/** The default {@link AccrualOptions}. */
-export const ACCRUAL_DEFAULTS: AccrualOptions = {
-  threshold: AKKA_PHI_DEFAULTS.threshold,
-  intervalMs: 500,
-  acceptablePauseMs: 1000,
-  minDeviationMs: AKKA_PHI_DEFAULTS.minDeviationMs,
-  watchers: 3,
-  adaptive: false,
-}
-
 /** The longest time between checks, in milliseconds. Short heartbeat intervals are checked ten times each. */
 const MAX_CHECK_MS = 100
 
-const LIMITS = {
-  threshold: THRESHOLD,
-  intervalMs: { ...POSITIVE_MS, min: 10 },
-  acceptablePauseMs: MS,
-  minDeviationMs: POSITIVE_MS,
-  watchers: COUNT,
-}
-
 /**
  * Applies overrides to the defaults and validates the result.
- * @throws {OptionError} Naming the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` naming the first invalid or unknown option.
  */
 export function accrualOptions(overrides: Overrides<AccrualOptions> = {}): AccrualOptions {
-  const { adaptive: defaultAdaptive, ...defaults } = ACCRUAL_DEFAULTS
-  const { adaptive = defaultAdaptive, ...numbers } = overrides
-  const options = { ...resolveNumericOptions('accrual', defaults, LIMITS, numbers), adaptive }
+  const options = resolveOptions<AccrualOptions>('accrual', overrides, {
+    threshold: [AKKA_PHI_DEFAULTS.threshold, THRESHOLD],
+    intervalMs: [500, numbers(10, MAX_DELAY_MS)],
+    acceptablePauseMs: [1000, numbers(0)],
+    minDeviationMs: [AKKA_PHI_DEFAULTS.minDeviationMs, POSITIVE_MS],
+    watchers: [3, SIZE],
+    adaptive: [false, ['boolean', 'object']],
+  })
   adaptiveSettings(options)
   return options
 }
 
 /**
  * Derives the options of the adaptive threshold, or returns `undefined` if the threshold is fixed.
- * @throws {OptionError} If `adaptive` is invalid.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if `adaptive` is invalid.
  */
 export function adaptiveSettings({ threshold, adaptive }: AccrualOptions): AdaptiveThresholdOptions | undefined {
   if (adaptive === false) return undefined
-  if (adaptive !== true && (typeof adaptive !== 'object' || adaptive === null))
-    throw new OptionError('accrual', 'adaptive', adaptive, 'a boolean or an object')
-  const defaults = {
-    targetIntervalMs: 3_600_000,
-    min: threshold / 2,
-    max: Math.min(THRESHOLD.max, 4 * threshold),
-    step: 1,
-  }
-  const limits = {
-    targetIntervalMs: { min: 1, max: Number.POSITIVE_INFINITY },
-    min: { min: THRESHOLD.min, max: threshold },
-    max: { min: threshold, max: THRESHOLD.max },
-    step: { min: 0.001, max: THRESHOLD.max },
-  }
-  const overrides = adaptive === true ? {} : adaptive
-  return { ...resolveNumericOptions('accrual.adaptive', defaults, limits, overrides), start: threshold }
+  const limits = resolveOptions<Omit<AdaptiveThresholdOptions, 'start'>>(
+    'accrual.adaptive',
+    adaptive === true ? {} : adaptive,
+    {
+      targetIntervalMs: [3_600_000, numbers(1)],
+      min: [threshold / 2, numbers(MIN_THRESHOLD, threshold)],
+      max: [Math.min(MAX_THRESHOLD, 4 * threshold), numbers(threshold, MAX_THRESHOLD)],
+      step: [1, numbers(0.001, MAX_THRESHOLD)],
+    },
+  )
+  return { ...limits, start: threshold }
 }
 
 /** Derives the options of {@link Heartbeats}, except `levels`. */
@@ -118,3 +100,6 @@ export function heartbeatSettings(options: AccrualOptions): Omit<HeartbeatOption
     createDetector: () => new AkkaPhiAccrual(detector),
   }
 }
+
+/** The default {@link AccrualOptions}. */
+export const ACCRUAL_DEFAULTS: AccrualOptions = accrualOptions({})

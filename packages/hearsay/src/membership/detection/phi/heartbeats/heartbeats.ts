@@ -46,7 +46,7 @@ export class Heartbeats implements Layer<Heartbeat> {
   #sequence = 0
   #checkedAt = 0
 
-  /** @throws {OptionError} If an option is invalid. */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid. */
   constructor(env: Env, source: PeerSource, options: Partial<HeartbeatOptions> = {}) {
     this.#env = env
     this.#source = source

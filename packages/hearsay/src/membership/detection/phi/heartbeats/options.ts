@@ -1,6 +1,6 @@
-import { OptionError, resolveNumericOptions } from 'hearsay-common'
+import { checkValue, DURATION, numbers, resolveOptions } from 'hearsay-common'
 import type { AccrualDetector } from '../accrual-detector.ts'
-import { COUNT, MS, POSITIVE_MS, THRESHOLD } from '../limits.ts'
+import { SIZE, THRESHOLD } from '../limits.ts'
 import { PHI_ACCRUAL_DEFAULTS, PhiAccrual } from '../phi-accrual.ts'
 
 /** The numeric options of {@link Heartbeats}. */
@@ -43,28 +43,19 @@ export interface HeartbeatOptions extends HeartbeatNumericOptions {
   readonly createDetector: () => AccrualDetector
 }
 
-/** The default numeric heartbeat options. */
-export const HEARTBEAT_DEFAULTS: HeartbeatNumericOptions = {
-  intervalMs: 1000,
-  checkIntervalMs: 100,
-  firstHeartbeatWithinMs: 1000,
-  watchers: 9,
-}
-const LIMITS = {
-  intervalMs: { ...POSITIVE_MS, min: 1 },
-  checkIntervalMs: { ...POSITIVE_MS, min: 1 },
-  firstHeartbeatWithinMs: MS,
-  watchers: COUNT,
-}
-
 /**
  * Applies overrides to the defaults and validates the result.
- * @throws {OptionError} If an option is invalid.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  */
 export function heartbeatOptions(overrides: Partial<HeartbeatOptions> = {}): HeartbeatOptions {
-  const { levels = [PHI_ACCRUAL_DEFAULTS.threshold], createDetector, ...numbers } = overrides
-  const checked = resolveNumericOptions('Heartbeats', HEARTBEAT_DEFAULTS, LIMITS, numbers)
-  for (const level of levels) checkLevel(level)
+  const { levels = [PHI_ACCRUAL_DEFAULTS.threshold], createDetector, ...rest } = overrides
+  const checked = resolveOptions<HeartbeatNumericOptions>('Heartbeats', rest, {
+    intervalMs: [1000, DURATION],
+    checkIntervalMs: [100, DURATION],
+    firstHeartbeatWithinMs: [1000, numbers(0)],
+    watchers: [9, SIZE],
+  })
+  for (const level of levels) checkValue('Heartbeats.levels', levelPhi(level), THRESHOLD)
   const createDefault = (): AccrualDetector => new PhiAccrual({ firstIntervalMs: checked.intervalMs })
   return { ...checked, levels, createDetector: createDetector ?? createDefault }
 }
@@ -72,11 +63,4 @@ export function heartbeatOptions(overrides: Partial<HeartbeatOptions> = {}): Hea
 /** Returns a level's current φ. */
 export function levelPhi(level: Level): number {
   return typeof level === 'number' ? level : level.value
-}
-
-function checkLevel(level: Level): void {
-  const phi = levelPhi(level)
-  if (phi >= THRESHOLD.min && phi <= THRESHOLD.max) return
-  const expected = `a number from ${THRESHOLD.min} to ${THRESHOLD.max}`
-  throw new OptionError('Heartbeats', 'levels', phi, expected)
 }

@@ -65,7 +65,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   /**
    * @param views - Previous views to resume from instead of joining. The neighbors are assumed to be valid; one that is
    *   not sends a disconnect when the next walk reaches it.
-   * @throws OptionError
+   * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(
     env: Env<HyParViewMessage>,

@@ -1,4 +1,4 @@
-import { type NumberRange, OptionError, resolveNumericOptions } from 'hearsay-common'
+import { DURATION, integers, invalidOption, resolveOptions } from 'hearsay-common'
 
 /**
  * Options for HyParView. Size defaults come from the paper (section 5.1). The paper counts cycles, so the time defaults
@@ -31,41 +31,23 @@ export interface HyParViewOptions {
   readonly replyTimeoutMs: number
 }
 
-/** The defaults of {@link HyParViewOptions}. */
-export const HYPARVIEW_DEFAULTS: HyParViewOptions = {
-  activeSize: 5,
-  passiveSize: 30,
-  activeWalk: 6,
-  passiveWalk: 3,
-  shuffleActive: 3,
-  shufflePassive: 4,
-  shuffleIntervalMs: 10_000,
-  maxShuffleIntervalMs: 10_000,
-  replyTimeoutMs: 2000,
-}
-
-const SIZE: NumberRange = { min: 1, max: 1000, integer: true }
-const COUNT: NumberRange = { min: 0, max: 100, integer: true }
-const MS: NumberRange = { min: 1, max: 2_147_483_647 }
-const LIMITS = {
-  activeSize: SIZE,
-  passiveSize: SIZE,
-  activeWalk: COUNT,
-  passiveWalk: COUNT,
-  shuffleActive: COUNT,
-  shufflePassive: COUNT,
-  shuffleIntervalMs: MS,
-  maxShuffleIntervalMs: MS,
-  replyTimeoutMs: MS,
-}
-
 /**
  * Merges `overrides` with the defaults and validates the result.
- * @throws OptionError for the first invalid or unknown option
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option
  */
 export function hyParViewOptions(overrides: Partial<HyParViewOptions> = {}): HyParViewOptions {
-  const options = resolveNumericOptions('hyparview', HYPARVIEW_DEFAULTS, LIMITS, overrides)
+  const options = resolveOptions<HyParViewOptions>('hyparview', overrides, {
+    activeSize: [5, integers(1, 1000)],
+    passiveSize: [30, integers(1, 1000)],
+    activeWalk: [6, integers(0, 100)],
+    passiveWalk: [3, integers(0, 100)],
+    shuffleActive: [3, integers(0, 100)],
+    shufflePassive: [4, integers(0, 100)],
+    shuffleIntervalMs: [10_000, DURATION],
+    maxShuffleIntervalMs: [10_000, DURATION],
+    replyTimeoutMs: [2000, DURATION],
+  })
   const { activeWalk, passiveWalk } = options
   if (passiveWalk <= activeWalk) return options
-  throw new OptionError('hyparview', 'passiveWalk', passiveWalk, `at most activeWalk (${activeWalk})`)
+  throw invalidOption('hyparview.passiveWalk', passiveWalk, `at most activeWalk (${activeWalk})`)
 }

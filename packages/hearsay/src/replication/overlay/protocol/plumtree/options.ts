@@ -1,27 +1,8 @@
-import { type NumberRange, OptionError, resolveNumericOptions } from 'hearsay-common'
-import { checkedChannel, type GossipChannel } from './checked-channel.ts'
+import { choices, COUNT, DELAY, DURATION, integers, MAX_COUNT, resolveOptions } from 'hearsay-common'
+import type { Channel } from '../../../../core/env.ts'
 
 /** Options for Plumtree. Defaults are not from the paper unless stated. */
-export interface PlumtreeOptions extends PlumtreeNumericOptions {
-  /** Default: `'datagram'`. The paper uses TCP (`'stream'`), where a sender notices a failed neighbor at once. */
-  readonly channel: GossipChannel
-  /**
-   * Which messages are announced. Default: `'all'`.
-   *
-   * - `'all'`: every message, to every lazy neighbor, as in the paper.
-   * - `'few'`: only the messages chosen to prune the tree, once chosen, to three lazy neighbors. This repairs the tree
-   *   but does not recover the messages missed while it was broken, so it needs a repair layer on top.
-   */
-  readonly announces: 'all' | 'few'
-  /**
-   * When new neighbors cause the tree to be rebuilt ahead of traffic. Default: `'always'`. With `'once-used'`, a tree
-   * that has never carried a message sends nothing, and its first messages are sent over every link.
-   */
-  readonly rebuilds: 'always' | 'once-used'
-}
-
-/** The numeric Plumtree options. */
-interface PlumtreeNumericOptions {
+export interface PlumtreeOptions {
   /**
    * How long to wait for a lower-ranked message before a duplicated message prunes links, in milliseconds. See
    * {@link PruneScheduler}. With 0, every duplicate prunes immediately, as in the paper, which works for a single
@@ -49,52 +30,41 @@ interface PlumtreeNumericOptions {
   readonly maxSeenIds: number
   /** Maximum total size of retained payloads, in bytes. Default: 16 MiB. */
   readonly maxRetainedBytes: number
-}
-
-/** The default {@link PlumtreeOptions}. */
-export const PLUMTREE_DEFAULTS: PlumtreeOptions = {
-  channel: 'datagram',
-  announces: 'all',
-  rebuilds: 'always',
-  settleMs: 200,
-  announceDelayMs: 50,
-  graftTimeoutMs: 300,
-  graftRetryMs: 150,
-  optimizationThreshold: 7,
-  seenTtlMs: 120_000,
-  retentionMs: 120_000,
-  maxSeenIds: 100_000,
-  maxRetainedBytes: 16 * 1024 * 1024,
-}
-
-const MS: NumberRange = { min: 0, max: 2_147_483_647 }
-const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
-const LIMITS = {
-  settleMs: MS,
-  announceDelayMs: MS,
-  graftTimeoutMs: { ...MS, min: 1 },
-  graftRetryMs: { ...MS, min: 1 },
-  optimizationThreshold: COUNT,
-  seenTtlMs: MS,
-  retentionMs: MS,
-  maxSeenIds: COUNT,
-  maxRetainedBytes: { ...COUNT, min: 0 },
+  /** Default: `'datagram'`. The paper uses TCP (`'stream'`), where a sender notices a failed neighbor at once. */
+  readonly channel: Channel
+  /**
+   * Which messages are announced. Default: `'all'`.
+   *
+   * - `'all'`: every message, to every lazy neighbor, as in the paper.
+   * - `'few'`: only the messages chosen to prune the tree, once chosen, to three lazy neighbors. This repairs the tree
+   *   but does not recover the messages missed while it was broken, so it needs a repair layer on top.
+   */
+  readonly announces: 'all' | 'few'
+  /**
+   * When new neighbors cause the tree to be rebuilt ahead of traffic. Default: `'always'`. With `'once-used'`, a tree
+   * that has never carried a message sends nothing, and its first messages are sent over every link.
+   */
+  readonly rebuilds: 'always' | 'once-used'
 }
 
 /**
  * Merges overrides with the defaults and validates the result.
  *
- * @throws {OptionError} For the first invalid or unknown option.
+ * @throws {HearsayError} `ERR_BAD_OPTION` for the first invalid or unknown option.
  */
 export function plumtreeOptions(overrides: Partial<PlumtreeOptions> = {}): PlumtreeOptions {
-  const { channel: _channel, announces: _announces, rebuilds: _rebuilds, ...defaults } = PLUMTREE_DEFAULTS
-  const { channel, announces = 'all', rebuilds = 'always', ...numbers } = overrides
-  if (announces !== 'all' && announces !== 'few') {
-    throw new OptionError('plumtree', 'announces', announces, '"all" or "few"')
-  }
-  if (rebuilds !== 'always' && rebuilds !== 'once-used') {
-    throw new OptionError('plumtree', 'rebuilds', rebuilds, '"always" or "once-used"')
-  }
-  const checked = resolveNumericOptions('plumtree', defaults, LIMITS, numbers)
-  return { ...checked, announces, rebuilds, channel: checkedChannel('plumtree', channel) }
+  return resolveOptions('plumtree', overrides, {
+    channel: ['datagram', choices('datagram', 'stream', 'connection')],
+    announces: ['all', choices('all', 'few')],
+    rebuilds: ['always', choices('always', 'once-used')],
+    settleMs: [200, DELAY],
+    announceDelayMs: [50, DELAY],
+    graftTimeoutMs: [300, DURATION],
+    graftRetryMs: [150, DURATION],
+    optimizationThreshold: [7, COUNT],
+    seenTtlMs: [120_000, DELAY],
+    retentionMs: [120_000, DELAY],
+    maxSeenIds: [100_000, COUNT],
+    maxRetainedBytes: [16 * 1024 * 1024, integers(0, MAX_COUNT)],
+  })
 }

@@ -78,7 +78,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   /**
    * @param sampler - Must provide symmetric neighbors and report changes as events.
    * @param participants - The overlay's size. While all members are neighbors, a tree with long paths is rebuilt.
-   * @throws {OptionError} If an option is invalid.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
     env: Env<PlumtreeMessage>,

@@ -1,0 +1,213 @@
+import { HearsayError } from './error-classes.ts'
+import { badOption, checkString } from './errors.ts'
+import { nearest } from './nearest.ts'
+import type { Overrides } from './overrides.ts'
+import { hasLoneSurrogate, utf8Length } from './utf8.ts'
+
+/** The longest delay that a timer supports, about 24 days. */
+export const MAX_DELAY_MS = 0x7fffffff
+/** The highest value of a count that has no limit of its own. */
+export const MAX_COUNT = 0x40000000
+const MAX_QUOTED_LENGTH = 80
+
+/** Names that other libraries use for an option. Edit distance alone would suggest an unrelated one. */
+const SYNONYMS: Readonly<Record<string, string>> = { seed: 'join', seeds: 'join', peers: 'join' }
+
+type TypeName = 'string' | 'number' | 'boolean' | 'object' | 'array' | 'function'
+
+/** A condition on a value. */
+export interface Constraint {
+  /** Completes the sentence "…, but must be". */
+  readonly expected: string
+  test(value: unknown): boolean
+}
+
+/** The values that an option accepts: a JavaScript type, a constraint, or any of several. */
+export type Rule = TypeName | Constraint | readonly (TypeName | Constraint)[]
+
+/** A rule for each option. */
+export type Rules<Options> = Readonly<Record<keyof Options, Rule>>
+
+/** The default and the rule of each option. */
+export type OptionTable<Options> = { readonly [K in keyof Options]-?: readonly [fallback: Options[K], rule: Rule] }
+
+/** A class, so that `expected` is formatted only for an error. */
+class Range implements Constraint {
+  readonly #min: number
+  readonly #max: number
+  readonly #isInteger: boolean
+
+  constructor(min: number, max: number, isInteger: boolean) {
+    this.#min = min
+    this.#max = max
+    this.#isInteger = isInteger
+  }
+
+  get expected(): string {
+    const bounds = this.#max === Infinity ? `of at least ${this.#min}` : `from ${this.#min} to ${this.#max}`
+    return `${this.#isInteger ? 'an integer' : 'a number'} ${bounds}`
+  }
+
+  test(value: unknown): boolean {
+    if (typeof value !== 'number' || (this.#isInteger && !Number.isInteger(value))) return false
+    return value >= this.#min && value <= this.#max
+  }
+}
+
+/** Accepts the numbers from `min` to `max`, inclusive. */
+export function numbers(min: number, max: number = Infinity): Constraint {
+  return new Range(min, max, false)
+}
+
+/** Accepts the integers from `min` to `max`, inclusive. */
+export function integers(min: number, max: number = Infinity): Constraint {
+  return new Range(min, max, true)
+}
+
+/** Accepts the numbers above 0, up to `max`. */
+export function positiveNumbers(max: number = Infinity): Constraint {
+  const expected = `a number above 0${max === Infinity ? '' : ` and at most ${max}`}`
+  return { expected, test: (value) => typeof value === 'number' && value > 0 && value <= max }
+}
+
+/** Accepts exactly the given values. */
+export function choices(...values: readonly unknown[]): Constraint {
+  const expected = values.length === 1 ? String(values[0]) : `one of ${values.join(', ')}`
+  return { expected, test: (value) => values.includes(value) }
+}
+
+/** Accepts the strings that match a pattern. */
+export function matching(pattern: RegExp, expected: string): Constraint {
+  return { expected, test: (value) => typeof value === 'string' && pattern.test(value) }
+}
+
+/** Accepts an object that has some methods. Unlike `instanceof`, it accepts objects from another realm. */
+export function withMethods(expected: string, ...methods: readonly string[]): Constraint {
+  return { expected, test: (value) => methods.every((name) => typeof Reflect.get(Object(value), name) === 'function') }
+}
+
+/** Returns rules that accept the type of each default. */
+export function typesOf<Options extends object>(defaults: Options): Rules<Options> {
+  return Object.fromEntries(Object.entries(defaults).map(([name, value]) => [name, typeof value])) as Rules<Options>
+}
+
+/** A period or a time to live, in milliseconds. */
+export const DURATION: Constraint = numbers(1, MAX_DELAY_MS)
+/** A duration that may be 0. */
+export const DELAY: Constraint = numbers(0, MAX_DELAY_MS)
+/** The timeout of a call, in milliseconds. */
+export const TIMEOUT: Constraint = positiveNumbers(MAX_DELAY_MS)
+/** A limit on the number or the size of something. */
+export const COUNT: Constraint = integers(1, MAX_COUNT)
+/** An `AbortSignal`. */
+export const SIGNAL: Constraint = withMethods(
+  'an AbortSignal, such as controller.signal',
+  'addEventListener',
+  'removeEventListener',
+)
+/** An array of strings. */
+export const STRINGS: Constraint = {
+  expected: 'an array of strings',
+  test: (value) => Array.isArray(value) && Array.from(value).every((item) => typeof item === 'string'),
+}
+/** An object of strings, such as a node's tags. */
+export const STRING_RECORD: Constraint = {
+  expected: 'an object of strings, such as { role: "web" }',
+  test: (value) => typeOf(value) === 'object' && STRINGS.test(Object.values(value as object)),
+}
+/** The options of every call that waits. */
+export const WAIT_RULES: Rules<{ signal: unknown; timeoutMs: unknown }> = { signal: SIGNAL, timeoutMs: TIMEOUT }
+
+/**
+ * Rejects unknown options and invalid values, and returns the options. An option that is `undefined` counts as absent.
+ *
+ * @param owner - Precedes the names in messages, as in `swim.probeIntervalMs`. Default: nothing.
+ * @throws {HearsayError} `ERR_BAD_OPTION`
+ */
+export function checkOptions<Options extends object>(options: Options, rules: Rules<Options>, owner = ''): Options {
+  if (typeOf(options) !== 'object')
+    throw badOption(`the options must be an object with some of: ${Object.keys(rules).join(', ')}`)
+  for (const [name, value] of Object.entries(options) as [string, unknown][]) {
+    const path = owner === '' ? name : `${owner}.${name}`
+    if (!Object.hasOwn(rules, name)) throw badOption(describeUnknown(owner, name, Object.keys(rules)), path)
+    if (value !== undefined) checkValue(path, value, rules[name as keyof Options])
+  }
+  return options
+}
+
+/** Like {@link checkOptions}, but also applies the defaults. */
+export function resolveOptions<Options extends object>(
+  owner: string,
+  overrides: Overrides<NoInfer<Options>>,
+  table: OptionTable<NoInfer<Options>>,
+): Options {
+  const options: Record<string, unknown> = {}
+  const rules: Record<string, Rule> = {}
+  for (const [name, entry] of Object.entries<readonly [unknown, Rule]>(table)) [options[name], rules[name]] = entry
+  return withDefaults(options, checkOptions(overrides as typeof options, rules, owner)) as Options
+}
+
+/** Returns the defaults, with those of the overrides that are not `undefined`. */
+export function withDefaults<Options extends object>(defaults: Options, overrides: Overrides<Options>): Options {
+  return { ...defaults, ...Object.fromEntries(Object.entries(overrides).filter(([, value]) => value !== undefined)) }
+}
+
+/** Returns the value of one option or argument. @throws {HearsayError} `ERR_BAD_OPTION` if it is invalid or absent. */
+export function checkValue<T>(path: string, value: T, rule: Rule): T {
+  const accepted = (Array.isArray(rule) ? rule : [rule]) as readonly (TypeName | Constraint)[]
+  if (accepted.some((one) => (typeof one === 'string' ? one === typeOf(value) : one.test(value)))) return value
+  const expected = accepted.map((one) => (typeof one === 'string' ? withArticle(one) : one.expected)).join(' or ')
+  // A string in the place of another type may be a misplaced secret, so it is not quoted.
+  if (typeof value === 'string' && accepted.every((one) => typeof one === 'string'))
+    throw badOption(`${path} is a string, but must be ${expected}`, path)
+  throw invalidOption(path, value, expected)
+}
+
+/** Creates the error for an invalid option, as in `swim.gossipNodes is 1.5, but must be an integer`. */
+export function invalidOption(path: string, value: unknown, expected: string): HearsayError {
+  return badOption(`${path} is ${describeValue(value)}, but must be ${expected}`, path)
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` unless the name of a topic, store or the like is 1 to `maxBytes` of UTF-8. */
+export function checkName(kind: string, name: string, maxBytes = 128): string {
+  const length = utf8Length(checkString(`a ${kind} name`, name))
+  if (hasLoneSurrogate(name))
+    throw badOption(`${kind} name contains half of a surrogate pair, which UTF-8 cannot encode`)
+  if (length >= 1 && length <= maxBytes) return name
+  throw badOption(`${kind} name is ${length} bytes, but must be 1 to ${maxBytes}`)
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` unless the text is a well-formed string of 1 to `maxLength` characters. */
+export function checkText(kind: string, text: string, maxLength: number): void {
+  if (typeof text === 'string' && text.length >= 1 && text.length <= maxLength && !hasLoneSurrogate(text)) return
+  throw badOption(`a ${kind} must be a well-formed string of 1 to ${maxLength} characters`)
+}
+
+/**
+ * Rejects the arguments of a plugin that has no options, which JavaScript would otherwise ignore.
+ * @param target - The call that takes the options instead.
+ */
+export function checkNoOptions(plugin: string, given: readonly unknown[], target: string): void {
+  if (given.length > 0) throw badOption(`${plugin}() takes no options: pass them to ${target}`)
+}
+
+function describeUnknown(owner: string, name: string, known: readonly string[]): string {
+  const suggestion = known.find((option) => option === SYNONYMS[name]) ?? nearest(name, known)
+  const kind = owner === '' ? 'option' : `${owner} option`
+  return `unknown ${kind} "${name}"; did you mean "${suggestion}"? Valid names: ${known.join(', ')}`
+}
+
+function describeValue(value: unknown): string {
+  if (typeof value === 'string')
+    return JSON.stringify(value.length > MAX_QUOTED_LENGTH ? `${value.slice(0, MAX_QUOTED_LENGTH)}…` : value)
+  const type = typeOf(value)
+  return ['number', 'boolean', 'undefined', 'null'].includes(type) ? String(value) : withArticle(type)
+}
+
+function typeOf(value: unknown): string {
+  return value === null ? 'null' : Array.isArray(value) ? 'array' : typeof value
+}
+
+function withArticle(type: string): string {
+  return `${/^[ao]/.test(type) ? 'an' : 'a'} ${type}`
+}
