@@ -50,7 +50,7 @@ async function connect(contestant: Contestant, address: string): Promise<typeof 
       )
   }
   const node = await createNode({ name: 'client', bind: '127.0.0.1:0', join: address, ...keyOf(contestant) })
-  await node.ready
+  await node.ready()
   return (payload) => node.request('server', 'echo', payload)
 }
 

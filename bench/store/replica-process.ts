@@ -48,7 +48,7 @@ async function execute(command: Command): Promise<unknown> {
         join: command.join,
       })
       node.on('warning', ({ code, message }) => process.stderr.write(`${code}: ${message}\n`))
-      return node.ready
+      return node.ready()
     case 'open':
       store = await node.store('bench', {
         ...(command.folder !== undefined && { durable: command.folder }),

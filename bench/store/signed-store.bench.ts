@@ -71,6 +71,6 @@ async function start(name: string, isStrict: boolean, seed?: string): Promise<Da
   const certificate = issueCertificate({ name, publicKey, operatorKey: operator.privateKey })
   const strict = isStrict ? { privateKey, certificate, operators: [operator.publicKey] } : undefined
   const node = await createDataNode({ name, bind: '127.0.0.1:0', join: seed, key, strict })
-  await node.ready
+  await node.ready()
   return node
 }

@@ -23,7 +23,7 @@ async function startServer(name: string, join: string): Promise<() => Promise<vo
   server.addService({ who }, { who: (_call: unknown, reply: grpc.sendUnaryData<string>) => reply(null, name) })
   const port = await promisify(server.bindAsync.bind(server))('127.0.0.1:0', grpc.ServerCredentials.createInsecure())
   const member = await createNode({ name, join, bind: '127.0.0.1:0', tags: { 'grpc.orders': String(port) } })
-  await member.ready
+  await member.ready()
   return async () => {
     await member.leave() // first, so that clients stop calling
     await promisify(server.tryShutdown.bind(server))()

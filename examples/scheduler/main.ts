@@ -10,7 +10,7 @@ async function start(name: string, join: string[]) {
   node.singleton('reports', async ({ signal }) => {
     for await (const _ of setInterval(100, undefined, { signal })) reports.emit('sent', name)
   })
-  await node.ready
+  await node.ready()
   return node
 }
 

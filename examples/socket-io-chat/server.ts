@@ -23,7 +23,7 @@ io.on('connection', (socket) => {
   })
 })
 
-await node.ready
+await node.ready()
 http.listen(Number(PORT), () => {
   process.stdout.write(`port ${(http.address() as AddressInfo).port}, cluster address ${node.address}\n`)
 })

@@ -180,7 +180,7 @@ describe('the dashboard’s cluster screens', () => {
   })
 
   it('traces a linked message, lists the members without a record, and explains an unknown id', async () => {
-    using topic = agents[1]?.node.topic('orders')
+    await using topic = agents[1]?.node.topic('orders')
     const { id } = (await topic?.publish('x')) ?? {}
     await openDashboard(page, agents[0], `spread?id=${id}`)
     await shows('1 of 5 members')

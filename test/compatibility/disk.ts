@@ -100,7 +100,7 @@ async function recordSnapshot(folder: string): Promise<void> {
   mkdirSync(folder)
   await using b = await createDataNode({ name: 'b', ...LOCAL })
   const a = await createDataNode({ name: 'a', ...LOCAL, join: b.address, snapshot: join(folder, 'members') })
-  await a.ready
+  await a.ready()
   a.sendEvent('deploy', 'v2')
   await a.close() // after a leave, it would not rejoin
 }
@@ -126,7 +126,7 @@ async function recordAgent(dataDir: string, identities: Identities): Promise<voi
     strict: identities.b,
     join: agent.node.address,
   })
-  await b.ready
+  await b.ready()
   await b.close()
   await waitUntil('b to fail', () => agent.node.member('b')?.status === 'failed')
   for await (const { phase } of agent.node.keys.rotate({ key: NEXT_KEY, operatorKey, keepMs: WEEK_MS }))

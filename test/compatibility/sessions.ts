@@ -48,7 +48,7 @@ export async function recordSession(mode: Mode, identities: Identities): Promise
   await session.startReceiver(mode, identities)
   const location = { tags: { role: 'web' }, region: 'eu', zone: 'eu-1' }
   const a = await net.createNode({ ...optionsOf('a', mode, identities), ...location, join: 'b' })
-  await net.settle(a.ready)
+  await net.settle(a.ready())
   a.catalog.register({ name: 'web', port: 80 })
   await net.settle(a.request('b', 'echo', 'ping'))
   const topic = a.topic('orders', { codec: 'structured' })

@@ -12,7 +12,7 @@ const node = await createNode({
   strict: { privateKey: read('web-3.key'), certificate: read('web-3.cert'), operators: [read('operator.pub')] },
   plugins: [evidenceAttacker],
 })
-await node.ready
+await node.ready()
 const { evidenceAttack: attack } = node
 attack.accuse(attack.sign('topic:orders', 3, 'x'), attack.sign('topic:orders', 3, 'y'), ['web-1'])
 process.stdout.write('sent\n')

@@ -11,7 +11,7 @@ it('detects a crash before it has removed the invented members around it', async
   const a = await createNode({ ...options, name: 'a' })
   const b = await createNode({ ...options, name: 'b', join: a.address, plugins: [admissionAttacker()] })
   onTestFinished(async () => void (await Promise.all([a.close(), b.close()])))
-  await b.ready
+  await b.ready()
   // A member that has never answered a probe can take the maximum suspicion timeout to fail, like an invented one.
   await expect.poll(() => a.stats().roundTrips.count, { timeout: 20_000 }).toBeGreaterThan(0)
   b.admissionAttacks.invent('a', 500)

@@ -10,7 +10,7 @@ if (role === 'primary' && cluster.isPrimary) {
 } else {
   const node = await createNode({ bind, key: new Uint8Array(16) })
   node.handle('pid', () => String(process.pid))
-  await node.ready
+  await node.ready()
   // Reports the processes that answer under the names in the member list.
   setInterval(() => {
     const replies = node

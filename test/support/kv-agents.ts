@@ -39,7 +39,7 @@ export class KvAgent {
     const local = { bind: '127.0.0.1:0', http: '127.0.0.1:0', serf: { leavePropagateMs: 20 } }
     const agent = await createAgent({ name, ...local, ...join, ...options })
     started.push(agent)
-    if (seed !== undefined) await agent.node.ready
+    if (seed !== undefined) await agent.node.ready()
     return new KvAgent(agent)
   }
 

@@ -28,7 +28,7 @@ export const CLIENTS: Readonly<Record<ClientName, (address: string | undefined) 
 async function openHearsay(address: string | undefined): Promise<Client> {
   const key = new Uint8Array(32).fill(1)
   const node = await createNode({ name: `n${process.pid}`, bind: '127.0.0.1:0', key, join: address ?? [] })
-  await node.ready
+  await node.ready()
   return {
     address: node.address,
     subscribe: (topic, isText, onMessage) =>

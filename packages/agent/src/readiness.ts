@@ -8,7 +8,10 @@ export class Readiness {
 
   constructor(node: AgentNode) {
     this.#node = node
-    void node.ready.then(() => (this.#hasJoined = true))
+    node.ready({ timeoutMs: Infinity }).then(
+      () => (this.#hasJoined = true),
+      () => {},
+    )
   }
 
   /** The reason the agent is not ready, or undefined if it is ready. */

@@ -33,6 +33,8 @@ export interface NodeWarning {
   readonly message: string
   /** The host or address of the peer involved, if any. */
   readonly peer?: string | undefined
+  /** The handle that the warning concerns, such as `store "flags"`, if any. That handle emits the warning too. */
+  readonly subject?: string | undefined
   /** For `ERR_INTERNAL`: the exception that a protocol or a plugin threw. */
   readonly cause?: unknown
 }

@@ -7,7 +7,7 @@ const INTERVAL_MS = 60_000
 const MAX_PEERS_PER_CODE = 64
 const MAX_CODES = 256
 
-/** Allows one warning a minute per peer and code, for a limited number of peers per code. */
+/** Allows one warning a minute per peer, subject and code, for a limited number of peers per code. */
 export class WarningRateLimiter {
   /** By code and peer, oldest first. */
   readonly #lastAt = new BoundedMap<string, Map<string, number>>(MAX_CODES)
@@ -19,7 +19,8 @@ export class WarningRateLimiter {
   }
 
   /** Returns whether to emit the warning. If `peer` is a host, all its ports share one limit. */
-  allows({ code, peer = '' }: NodeWarning): boolean {
+  allows({ code, peer: source = '', subject }: NodeWarning): boolean {
+    const peer = subject === undefined ? source : `${subject} ${source}`
     const now = this.#now()
     let peers = this.#lastAt.get(code)
     if (peers === undefined) this.#lastAt.set(code, (peers = new Map()))

@@ -4,7 +4,6 @@ export {
   type ClockApi,
   type ClockOffset,
   type ClockOptions,
-  type ClockWaitOptions,
   ClusterClock,
   type ClusterTime,
 } from './clock/index.ts'

@@ -128,7 +128,9 @@ export type {
 } from './features/topics/topic-api.ts'
 export type { Verdict } from './plugin-api/verdict.ts'
 export type { MessageArrival, MessageTrace, TraceOptions } from './features/topics/tracing.ts'
-export type { Codec, CodecName } from './plugin-api/codec.ts'
+export type { Codec, CodecName, CodecOption, StandardSchema } from './plugin-api/codec.ts'
+export type { Handle } from './plugin-api/handle.ts'
+export type { WaitOptions } from 'hearsay-common/io'
 export type {
   BackupOptions,
   BackupProgress,
@@ -154,7 +156,6 @@ export type {
   StoredWrite,
   StoredWriteOptions,
   StoreInfo,
-  StoreInput,
   WatchOptions,
   WriteAckOptions,
 } from './features/store/store-api.ts'
@@ -163,7 +164,6 @@ export type {
   CrdtOptions,
   ReplicatedValue,
   ReplicatedValueEvents,
-  TakeOptions,
 } from './features/crdt/replicated-value.ts'
 export { BoundedCounter } from './features/crdt/protocol/types/bounded-counter.ts'
 export type { Crdt, CrdtState, CrdtStateClass, ReplicaContext } from './features/crdt/protocol/types/crdt.ts'

@@ -26,7 +26,7 @@ export { HEARTBEAT_PROTOCOL } from './membership/detection/phi/heartbeats/protoc
 export { PayloadExchange, type TransferCounters } from './features/payloads/protocol/payload-exchange.ts'
 export type { PayloadDoneEvent, PayloadsEvent, PayloadFoundEvent } from './features/payloads/protocol/events.ts'
 export { PAYLOADS_TAGS, type PayloadsMessage } from './features/payloads/protocol/messages.ts'
-export {  transferOptions, type TransferOptions } from './features/payloads/protocol/options.ts'
+export { transferOptions, type TransferOptions } from './features/payloads/protocol/options.ts'
 export { PAYLOADS_PROTOCOL } from './features/payloads/protocol/protocol.ts'
 export type { ResumedEvent } from './features/topics/protocol/flow-control/events.ts'
 export { TopicFlowControl } from './features/topics/protocol/flow-control/flow-control.ts'

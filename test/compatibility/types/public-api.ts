@@ -121,7 +121,7 @@ same<
 /** The public types of a node's members. */
 export function methods(node: HearsayNode): void {
   const disposable: AsyncDisposable = node
-  same<HearsayNode['ready'], Promise<void>>(true)
+  same<ReturnType<HearsayNode['ready']>, Promise<void>>(true)
   same<ReturnType<HearsayNode['members']>, readonly Member[]>(true)
   same<ReturnType<HearsayNode['member']>, Member | undefined>(true)
   same<ReturnType<HearsayNode['sendEvent']>, SendResult>(true)
@@ -144,7 +144,7 @@ export function methods(node: HearsayNode): void {
 
 /** A CRDT handle has the type of its class. */
 export async function values(node: DataNode): Promise<void> {
-  using stock = node.crdt('stock', BoundedCounter)
+  await using stock = node.crdt('stock', BoundedCounter)
   same<typeof stock, ReplicatedValue<BoundedCounter>>(true)
   same<typeof stock.value.take, (amount?: number) => EscrowResult>(true)
   stock.on('change', (counter) => same<typeof counter, BoundedCounter>(true))
@@ -200,7 +200,7 @@ export async function gauges(gauge: Gauge): Promise<void> {
   same<Parameters<Gauge['set']>, [value: number | (() => number | undefined)]>(true)
   same<Gauge['latest'], Aggregate | undefined>(true)
   for await (const result of gauge) same<typeof result, Aggregate>(true)
-  const disposable: Disposable = gauge
+  const disposable: AsyncDisposable = gauge
   void disposable
 }
 

@@ -74,6 +74,6 @@ async function startNode(name: string, join: string[]): Promise<FullNode> {
     console.error(name, warning)
     if (warning.code === 'ERR_CALLBACK') process.exit(1)
   })
-  await node.ready
+  await node.ready()
   return node
 }

@@ -31,7 +31,7 @@ export class TopicWorkload {
 
   /** Waits for the join, and then publishes until {@link stop} is called. */
   async start(): Promise<void> {
-    await this.#node.ready
+    await this.#node.ready()
     await this.publishQuietly()
     this.#publishing = this.#busyStreams.map(async (publish) => {
       while (!this.#isStopped) await Promise.all([publish(), pace(PUBLISH_INTERVAL_MS)])

@@ -38,7 +38,7 @@ export class InProcessCluster {
       while (cluster.nodes.length < nodes) {
         const count = Math.min(BATCH, nodes - cluster.nodes.length)
         const added = await Promise.all(Array.from({ length: count }, () => cluster.#add({ ...settings, join })))
-        await Promise.all(added.map((node) => node.ready))
+        await Promise.all(added.map((node) => node.ready()))
       }
       await cluster.until('all nodes see each other', () => cluster.agrees(), 60_000)
     } catch (error) {

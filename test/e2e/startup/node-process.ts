@@ -11,7 +11,7 @@ try {
   const node = await createNode({ insecure: true, ...options })
   print(`advertises ${node.address}`)
   node.on('warning', ({ code, peer }) => print(`${code} ${peer}`))
-  await node.ready
+  await node.ready()
   print(`ready with ${node.members().length}`)
 } catch (error) {
   print((error as HearsayError).code)

@@ -49,7 +49,10 @@ export async function runFaults(seed: number, maxStaleMs: number = MAX_STALE_MS)
   const attach = (node: Node): Node => {
     const state = { cache: node.cache<Row>('rows', { maxStaleMs }), isReady: false, isPaused: false }
     running.set(node, state)
-    void node.ready.then(() => (state.isReady = true))
+    node.ready({ timeoutMs: Infinity }).then(
+      () => (state.isReady = true),
+      () => {},
+    )
     return node
   }
   const observe = (node: Node): void => {
@@ -111,7 +114,10 @@ export async function runFaults(seed: number, maxStaleMs: number = MAX_STALE_MS)
       await join()
     } else if (kind === 7) {
       const visitor = await join()
-      void visitor.ready.then(() => net.setTimeout(() => stop(visitor, int(4)), int(300)))
+      visitor.ready({ timeoutMs: Infinity }).then(
+        () => net.setTimeout(() => stop(visitor, int(4)), int(300)),
+        () => {},
+      )
     } else await join()
   }
 

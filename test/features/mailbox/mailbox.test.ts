@@ -291,7 +291,7 @@ describe('mailbox', () => {
     const pick = (bound: number): number => (rng.next() >>> 8) % bound
     const [accepted, handled, acknowledged] = [new Set<string>(), new Set<string>(), new Set<string>()]
     const ignore = (): void => {}
-    const consume = async (mail: Mailbox, iterator: AsyncIterableIterator<MailboxMessage>): Promise<void> => {
+    const consume = async (mail: Mailbox, iterator: AsyncIterableIterator<MailboxMessage<unknown>>): Promise<void> => {
       net.setTimeout(() => void iterator.return?.(), 200)
       for await (const { to, id, ...rest } of iterator) {
         handled.add(id)

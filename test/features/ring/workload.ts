@@ -84,7 +84,10 @@ export class ShardingWorkload {
       balance: host.isBalanced === true && { intervalMs: 1000, minLoad: 1 },
     })
     this.cache = new CacheWorkload(node.cache<number>('times', { coalesce: host.coalesce }), host)
-    void node.ready.then(() => host.record({ type: 'joined' }))
+    node.ready({ timeoutMs: Infinity }).then(
+      () => host.record({ type: 'joined' }),
+      () => {},
+    )
     this.#singleton = node.singleton('task', ({ signal }) => this.#runTask(signal), { requireQuorum })
   }
 

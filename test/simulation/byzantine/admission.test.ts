@@ -166,7 +166,7 @@ describe('admission control', () => {
       const net = virtualNetwork({ seed: 1 })
       const [seed] = await net.createCluster(66)
       const node = await net.createNode({ admission, join: seed?.name })
-      await net.settle(node.ready)
+      await net.settle(node.ready())
       const members = node.members().length
       await net.advance(3000)
       return { members, pings: node.stats().messagesSent.datagram?.['swim_ping'] }

@@ -102,7 +102,7 @@ export class Application {
     const broadcasts = this.#addSubscription(BROADCASTS, 'sender')
     node.on('broadcast', (message) => this.#onMessage(broadcasts, message))
     node.on('broadcast-gap', (gap) => broadcasts.received.push({ gap, at: net.now }))
-    this.#call('ready', () => node.ready)
+    this.#call('ready', () => node.ready({ timeoutMs: Infinity }))
   }
 
   /** Subscribes to a topic, unless it has already. */

@@ -63,7 +63,7 @@ describe('event handlers', () => {
     const first = await start('first')
     const names = 'cut -f 1'
     const quiet = await start('quiet', { join: first.node.address, handlers: [writing(names)] })
-    await quiet.node.ready
+    await quiet.node.ready()
     const late = await start('late')
     await late.node.join(first.node.address)
     await waitUntil('the handler of quiet runs for late', () => output() !== '')

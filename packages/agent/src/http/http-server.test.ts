@@ -90,7 +90,7 @@ describe('the HTTP API', () => {
 
   it('is not ready while DNS cannot answer from the catalog', async () => {
     const agent = await start()
-    await agent.node.ready
+    await agent.node.ready()
     Object.defineProperty(agent.node.catalog, 'isReady', { value: false })
     const reason = 'the catalog has not been received yet'
     expect(await call(agent, 'GET', 'health/ready')).toEqual({ status: 503, body: { schema: 1, ready: false, reason } })

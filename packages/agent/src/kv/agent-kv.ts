@@ -36,7 +36,7 @@ export class AgentKv {
       blocking: consul.blocking,
       gossip: new GossipKv(() => this.#openGossipStore()),
       strong: this.#strong,
-      catalog: () => node.catalog.ready().then(() => node.catalog.view),
+      catalog: () => node.catalog.ready({ timeoutMs: 10_000 }).then(() => node.catalog.view),
     }
     this.target = target
     consul.router.add([...kvRoutes(target), ...sessionRoutes(target), txnRoute(target)].map(reportingUnknownOutcomes))

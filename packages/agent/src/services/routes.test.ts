@@ -16,7 +16,7 @@ afterAll(async () => {
 async function start(name: string, options: AgentOptions = {}): Promise<Agent> {
   const agent = await createAgent({ name, bind: '127.0.0.1:0', http: '127.0.0.1:0', ...options })
   running.push(agent)
-  await agent.node.ready
+  await agent.node.ready()
   return agent
 }
 

@@ -18,7 +18,7 @@ async function createCluster(onTestFinished: TestContext['onTestFinished']) {
     const common = { bind: '127.0.0.1:0', http: '127.0.0.1:0', insecureHttp: true, tokenDir: dataDir, join: seeds }
     const agent = await createAgent({ name, ...common, strongStore: { embedded: 'store' }, ...options })
     agents.push(agent)
-    await agent.node.ready
+    await agent.node.ready()
     return agent
   }
   return { add, dataDir, server: await add('store', { dataDir }), a: await add('a'), b: await add('b') }

@@ -1,4 +1,18 @@
 import { HearsayError } from '../error-classes.ts'
+import { checkOptions, choices, SIGNAL, TIMEOUT, type Rules } from '../options.ts'
+
+const READY_TIMEOUT_MS = 60_000
+
+/** The options of every call that waits. */
+export interface WaitOptions {
+  /** Rejects the call with `ERR_ABORTED` when aborted. */
+  readonly signal?: AbortSignal | undefined
+  /** Rejects the call with `ERR_TIMEOUT` after this many milliseconds. */
+  readonly timeoutMs?: number | undefined
+}
+
+/** The rules for the options of `ready()`, whose timeout may be infinite. */
+export const READY_RULES: Rules<WaitOptions> = { signal: SIGNAL, timeoutMs: [TIMEOUT, choices(Infinity)] }
 
 /** A source of timers, in real or virtual time. */
 export interface Scheduler {
@@ -6,25 +20,29 @@ export interface Scheduler {
   schedule(ms: number, callback: () => void): () => void
 }
 
-/** The limits of a wait. */
-export interface WaitOptions {
-  readonly signal?: AbortSignal | undefined
-  readonly timeoutMs?: number | undefined
-}
-
-interface Waiter {
-  check(): void
+interface Waiter<T> {
+  readonly condition: (() => T | false | undefined) | undefined
+  resolve(result: T | undefined): void
   reject(error: unknown): void
 }
 
-/** A condition variable: callers wait for a condition, which is checked again at each {@link notify}. */
+/** Pending waits for conditions and promises. Each ends at its timeout, with its signal, or when its owner closes. */
 export class Waiters {
   readonly #host: Scheduler
-  readonly #waiters = new Set<Waiter>()
+  readonly #pollMs: number | undefined
+  readonly #isFifo: boolean
+  readonly #waiters = new Set<Waiter<unknown>>()
   #error: HearsayError | undefined
+  #cancelPoll: (() => void) | undefined
 
-  constructor(host: Scheduler) {
+  /**
+   * @param options - `pollMs` also checks the conditions at this interval, for those that no event announces. With
+   *   `isFifo`, a condition is checked only when all earlier waits have ended.
+   */
+  constructor(host: Scheduler, options: { readonly pollMs?: number; readonly isFifo?: boolean } = {}) {
     this.#host = host
+    this.#pollMs = options.pollMs
+    this.#isFifo = options.isFifo ?? false
   }
 
   get size(): number {
@@ -32,36 +50,24 @@ export class Waiters {
   }
 
   /**
-   * Resolves with the first truthy result of `condition`, or with `undefined` after the timeout.
-   * @throws {HearsayError} `ERR_ABORTED`, or the error passed to {@link close}.
+   * Resolves with the first result of `condition` other than `false` or `undefined`, or with `undefined` after the timeout.
+   * The condition is checked at once, and again at each {@link notify}.
+   * @throws {HearsayError} `ERR_ABORTED`; the error passed to {@link rejectAll} or {@link close}; that of the condition.
    */
-  wait<T>(condition: () => T | false | undefined, { signal, timeoutMs }: WaitOptions = {}): Promise<T | undefined> {
-    return new Promise((resolve, reject) => {
-      if (this.#error !== undefined) throw this.#error
-      let cancelTimer: (() => void) | undefined
-      const onAbort = (): void =>
-        waiter.reject(new HearsayError('ERR_ABORTED', 'the operation was aborted', { cause: signal?.reason }))
-      const finish = (settle: () => void): void => {
-        this.#waiters.delete(waiter)
-        signal?.removeEventListener('abort', onAbort)
-        cancelTimer?.()
-        settle()
-      }
-      const waiter: Waiter = {
-        check() {
-          const result = condition()
-          if (result !== false && result !== undefined) finish(() => resolve(result))
-        },
-        reject: (error) => finish(() => reject(error)),
-      }
-      if (signal?.aborted === true) return onAbort()
-      this.#waiters.add(waiter)
-      waiter.check()
-      if (!this.#waiters.has(waiter)) return
-      signal?.addEventListener('abort', onAbort, { once: true })
-      if (timeoutMs !== undefined)
-        cancelTimer = this.#host.schedule(Math.max(0, Math.ceil(timeoutMs)), () => finish(() => resolve(undefined)))
+  wait<T>(condition: () => T | false | undefined, options: WaitOptions = {}): Promise<T | undefined> {
+    return this.#add(condition, options, (waiter) => {
+      if (!this.#isFifo || this.#waiters.size === 1) this.#check(waiter)
     })
+  }
+
+  /** Starts some work, unless the wait has ended already, and settles as it does. Otherwise like {@link wait}. */
+  race<T>(start: () => Promise<T>, options: WaitOptions): Promise<T | undefined> {
+    return this.#add<T>(undefined, options, ({ resolve, reject }) => void start().then(resolve, reject))
+  }
+
+  /** Like {@link race}, without a timeout. */
+  run<T>(start: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    return this.race(start, { signal }) as Promise<T>
   }
 
   /** Resolves after a delay, which {@link notify} does not shorten. @throws {HearsayError} As {@link wait}. */
@@ -77,12 +83,147 @@ export class Waiters {
 
   /** Checks all conditions, in the order in which their waits began. */
   notify(): void {
-    for (const waiter of this.#waiters) waiter.check()
+    for (const waiter of this.#waiters) {
+      this.#check(waiter)
+      if (this.#isFifo && this.#waiters.has(waiter)) return
+    }
+  }
+
+  /** Rejects all current waits. */
+  rejectAll(error: HearsayError): void {
+    for (const waiter of this.#waiters) waiter.reject(error)
   }
 
   /** Rejects all current and future waits. */
   close(error: HearsayError): void {
     this.#error = error
-    for (const waiter of this.#waiters) waiter.reject(error)
+    this.rejectAll(error)
   }
+
+  #add<T>(
+    condition: Waiter<T>['condition'],
+    { signal, timeoutMs = Infinity }: WaitOptions,
+    begin: (waiter: Waiter<T>) => void,
+  ): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      if (this.#error !== undefined) throw this.#error
+      if (signal?.aborted === true) throw aborted(signal)
+      let cancelTimer: (() => void) | undefined
+      const onAbort = (): void => waiter.reject(aborted(signal))
+      const finish = (settle: () => void): void => {
+        this.#waiters.delete(waiter)
+        signal?.removeEventListener('abort', onAbort)
+        cancelTimer?.()
+        this.#updatePoll()
+        settle()
+      }
+      const waiter: Waiter<T> = {
+        condition,
+        resolve: (result) => finish(() => resolve(result)),
+        reject: (error) => finish(() => reject(error)),
+      }
+      this.#waiters.add(waiter)
+      signal?.addEventListener('abort', onAbort, { once: true })
+      try {
+        begin(waiter)
+      } catch (error) {
+        waiter.reject(error)
+      }
+      if (this.#waiters.has(waiter) && timeoutMs !== Infinity)
+        cancelTimer = this.#host.schedule(Math.max(0, Math.ceil(timeoutMs)), () => waiter.resolve(undefined))
+      this.#updatePoll()
+    })
+  }
+
+  #check(waiter: Waiter<unknown>): void {
+    try {
+      const result = waiter.condition?.()
+      if (result !== false && result !== undefined) waiter.resolve(result)
+    } catch (error) {
+      waiter.reject(error)
+    }
+  }
+
+  #updatePoll(): void {
+    if (this.#pollMs === undefined) return
+    if (this.#waiters.size === 0) {
+      this.#cancelPoll?.()
+      this.#cancelPoll = undefined
+      return
+    }
+    this.#cancelPoll ??= this.#host.schedule(this.#pollMs, () => {
+      this.#cancelPoll = undefined
+      this.notify()
+      this.#updatePoll()
+    })
+  }
+}
+
+/** What one call of `ready()` waits for. */
+export interface ReadyCheck {
+  /** Resolves when the answers can be trusted. The signal aborts when the caller no longer waits. */
+  catchUp(signal: AbortSignal): Promise<unknown>
+  /** Says what is still missing, and what to do. */
+  describeWait(): string
+  /** Called when the default timeout is up. Returns whether to wait as long again. */
+  isProgressing?(): boolean
+}
+
+/**
+ * Implements every `ready()`.
+ *
+ * @param subject - Names the object in the error, such as `store "flags"`.
+ * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_TIMEOUT`; `ERR_ABORTED`; the error that closes the waiters.
+ */
+export async function awaitReady(
+  waiters: Waiters,
+  subject: string,
+  check: ReadyCheck,
+  options: WaitOptions,
+): Promise<void> {
+  const { signal, timeoutMs = READY_TIMEOUT_MS } = checkOptions(options, READY_RULES)
+  const ended = new AbortController()
+  let work: Promise<true> | undefined
+  const start = (): Promise<true> => (work ??= check.catchUp(ended.signal).then(() => true))
+  try {
+    do if (await waiters.race(start, { signal, timeoutMs })) return
+    while (options.timeoutMs === undefined && check.isProgressing?.() === true)
+    throw new HearsayError('ERR_TIMEOUT', `${subject} was not ready within ${timeoutMs} ms: ${check.describeWait()}`)
+  } finally {
+    ended.abort(null) // a reason spares the stack trace of the default one
+  }
+}
+
+/**
+ * Adds `timeoutMs` to an action that takes only a signal.
+ *
+ * @param call - Names the call in the error, such as `publish()`.
+ * @throws {HearsayError} `ERR_TIMEOUT` in place of the action's `ERR_ABORTED`, if the time was up.
+ */
+export function withWaitLimits<T>(
+  host: Scheduler,
+  call: string,
+  { signal, timeoutMs }: WaitOptions,
+  action: (signal: AbortSignal | undefined) => Promise<T>,
+): Promise<T> {
+  if (timeoutMs === undefined || signal?.aborted === true) return action(signal)
+  const deadline = new AbortController()
+  const stop = (): void => deadline.abort(signal?.reason)
+  const cancelTimer = host.schedule(timeoutMs, stop)
+  signal?.addEventListener('abort', stop)
+  const run = async (): Promise<T> => action(deadline.signal)
+  return run()
+    .catch((cause: unknown) => {
+      const isTimeout = deadline.signal.aborted && signal?.aborted !== true
+      if (!isTimeout || !(cause instanceof HearsayError) || cause.code !== 'ERR_ABORTED') throw cause
+      throw new HearsayError('ERR_TIMEOUT', `${call} did not finish within ${timeoutMs} ms`, { cause })
+    })
+    .finally(() => {
+      cancelTimer()
+      signal?.removeEventListener('abort', stop)
+    })
+}
+
+function aborted(signal: AbortSignal | undefined): HearsayError {
+  return new HearsayError('ERR_ABORTED', 'the operation was aborted', { cause: signal?.reason })
 }

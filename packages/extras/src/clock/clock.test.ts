@@ -118,7 +118,7 @@ describe('cluster time', () => {
     expect(nodes[2].clock.now() - net.now).toBeCloseTo(100)
     for (const [i, clockOffsetMs] of [5000, -HOUR, 5200].entries()) {
       nodes[i] = await net.replace(nodes[i] as Node, { clockOffsetMs, join: nodes[(i + 1) % 3]?.address })
-      await net.settle(nodes[i].ready)
+      await net.settle(nodes[i].ready())
     }
     await agree(net, nodes, 5000)
   })

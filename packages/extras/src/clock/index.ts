@@ -9,7 +9,7 @@ import {
   resolveOptions,
   WAIT_RULES,
 } from 'hearsay-common'
-import { Waiters } from 'hearsay-common/io'
+import { awaitReady, type ReadyCheck, Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { PeerId } from 'hearsay/core'
 import type { MountedProtocol, Plugin, PluginContext } from 'hearsay/plugin-api'
 import { ClockLayer, type ClockOptions } from './clock-layer.ts'
@@ -23,13 +23,6 @@ const TOLERANCE_MS = 1000
 const DEFAULT_TIMEOUT_MS = 30_000
 const SAMPLES = 8
 const RETRY_MS = 250
-
-/** The limits of a wait for the cluster time or for a member's responses. */
-export interface ClockWaitOptions {
-  readonly signal?: AbortSignal | undefined
-  /** Default: 30,000 milliseconds. */
-  readonly timeoutMs?: number | undefined
-}
 
 /** An estimate of another clock, relative to this node's wall clock. */
 export interface ClockOffset {
@@ -81,7 +74,7 @@ export function clock(options: Partial<ClockOptions> = {}): Plugin<ClockApi> {
       const onJoined = (): void => {
         if (!context.node.isClosed) context.run(() => mounted.layer.onJoined())
       }
-      context.hook('start', () => void context.node.ready.then(onJoined, () => {}))
+      context.hook('start', () => void context.joined.then(onJoined, () => {}))
       mounted.on('invalid', () => context.countDrop('ERR_BAD_VALUE'))
       const api = new ClusterClock(context, mounted)
       context.diagnose(() => skewFindings(api.read()))
@@ -158,11 +151,13 @@ export class ClusterClock {
    * @example
    * await node.clock.ready({ timeoutMs: 5000 })
    */
-  async ready(options: ClockWaitOptions = {}): Promise<void> {
-    const limits = checkWait(options)
-    if (await this.#waiters.wait(() => Number.isFinite(this.read().errorMs), limits)) return
-    const advice = 'check that it has joined, and that at least minMembers live members have the clock plugin'
-    throw new HearsayError('ERR_TIMEOUT', `this node has no cluster time after ${limits.timeoutMs} ms: ${advice}`)
+  async ready(options: WaitOptions = {}): Promise<void> {
+    const check: ReadyCheck = {
+      catchUp: (signal) => this.#waiters.wait(() => Number.isFinite(this.read().errorMs), { signal }),
+      describeWait: () =>
+        'this node has no cluster time. Check that it has joined, and that at least minMembers live members have the clock plugin',
+    }
+    await awaitReady(this.#waiters, 'the clock', check, options)
   }
 
   /**
@@ -173,7 +168,7 @@ export class ClusterClock {
    * @example
    * await node.clock.waitUntil(Math.ceil(node.clock.now() / 60_000) * 60_000) // the next full minute
    */
-  async waitUntil(timeMs: number, options: ClockWaitOptions = {}): Promise<void> {
+  async waitUntil(timeMs: number, options: WaitOptions = {}): Promise<void> {
     if (!Number.isFinite(timeMs)) throw badOption('the time must be a finite number of milliseconds since the epoch')
     await this.ready(options)
     for (let leftMs = timeMs - this.now(); leftMs > 0; leftMs = timeMs - this.now())
@@ -190,8 +185,8 @@ export class ClusterClock {
    * @example
    * const { offsetMs, errorMs } = await node.clock.measure('db-1')
    */
-  async measure(member: string, options: ClockWaitOptions = {}): Promise<ClockOffset> {
-    const { signal, timeoutMs } = checkWait(options)
+  async measure(member: string, options: WaitOptions = {}): Promise<ClockOffset> {
+    const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions(options, WAIT_RULES)
     const { host } = this.#context
     const { layer, peers } = this.#mounted
     const peer = peers.peerOf(checkString('a member name', member))
@@ -222,11 +217,6 @@ export class ClusterClock {
     let checks = 0
     await this.#waiters.wait(() => checks++ > 0, { signal, timeoutMs })
   }
-}
-
-function checkWait(options: ClockWaitOptions): ClockWaitOptions & { readonly timeoutMs: number } {
-  checkOptions(options, WAIT_RULES)
-  return { signal: options.signal, timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS }
 }
 
 function skewFindings({ offsetMs, errorMs }: ClusterTime): Finding[] {

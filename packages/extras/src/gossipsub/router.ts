@@ -1,3 +1,4 @@
+import type { CodecOption } from 'hearsay'
 import {
   checkedPayload,
   checkOptions,
@@ -7,17 +8,26 @@ import {
   HearsayError,
   SIGNAL,
   toHex,
+  WAIT_RULES,
 } from 'hearsay-common'
+import { type WaitOptions, withWaitLimits } from 'hearsay-common/io'
 import type { PeerId, TopicMessageEvent } from 'hearsay/core'
 import {
+  alreadyOpen,
   assertCanSend,
   BestEffortDrain,
+  CODEC,
   type Context,
+  type Decoded,
+  type Encodable,
+  encodeValue,
+  handleContext,
   judge,
   type Judgment,
   type MountedProtocol,
   nameOf,
-  type SendOptions,
+  resolveCodec,
+  type TypedCodec,
   warnOfCallback,
 } from 'hearsay/plugin-api'
 import type { GossipsubSettings } from './options.ts'
@@ -25,7 +35,7 @@ import type { GossipSub } from './protocol/gossip-sub.ts'
 import type { MessageId, PubSubMessage } from './protocol/messages.ts'
 import { topicQueue } from './protocol/protocol.ts'
 import { ReceivedNumbers } from './received-numbers.ts'
-import { type GossipsubMessage, type GossipsubSubscribeOptions, GossipsubSubscription } from './subscription.ts'
+import { type GossipsubSubscribeOptions, GossipsubSubscription, type RawMessage } from './subscription.ts'
 
 /** The result of `node.gossipsub.publish()`. */
 export interface GossipsubReceipt {
@@ -52,7 +62,7 @@ export class Gossipsub {
   readonly #settings: GossipsubSettings
   readonly #drain: BestEffortDrain
   readonly #received = new ReceivedNumbers()
-  readonly #subscriptions = new Map<string, GossipsubSubscription>()
+  readonly #subscriptions = new Map<string, Pick<GossipsubSubscription, 'validate' | 'deliver' | 'close'>>()
 
   /** @internal Use the `gossipsub` plugin. */
   constructor(context: Context, mounted: MountedProtocol<GossipSub, TopicMessageEvent>, settings: GossipsubSettings) {
@@ -62,10 +72,20 @@ export class Gossipsub {
     this.#drain = new BestEffortDrain(context, 'gossipsub', LINGER_MS)
     mounted.on('topic-message', (event) => this.#subscriptions.get(event.topic)?.deliver(this.#toMessage(event)))
     context.hook('close', () => {
-      for (const subscription of this.#subscriptions.values()) subscription.close()
+      for (const subscription of this.#subscriptions.values()) void subscription.close()
     })
   }
 
+  /** Subscribes to a topic whose values are strings. */
+  subscribe(
+    topic: string,
+    options: GossipsubSubscribeOptions<string> & { readonly codec: 'text' },
+  ): GossipsubSubscription<string>
+  /** Subscribes to a topic whose values have the type `T`. */
+  subscribe<T>(
+    topic: string,
+    options: GossipsubSubscribeOptions<T> & { readonly codec: TypedCodec<T> },
+  ): GossipsubSubscription<T>
   /**
    * Subscribes to a topic. The subscription also receives this node's own messages. A node has one subscription per
    * topic, which can have many listeners and iterators.
@@ -76,14 +96,14 @@ export class Gossipsub {
    * @example
    * for await (const { from } of node.gossipsub.subscribe('prices')) console.log(from)
    */
-  subscribe(topic: string, options: GossipsubSubscribeOptions = {}): GossipsubSubscription {
+  subscribe(topic: string, options?: GossipsubSubscribeOptions): GossipsubSubscription
+  subscribe<T>(topic: string, options: GossipsubSubscribeOptions<T> = {}): GossipsubSubscription<T> {
     const [context, { layer }] = [this.#context, this.#mounted]
     const { maxTopicLength, maxTopicsPerPeer } = this.#settings.layer.options
     checkText('topic', topic, maxTopicLength)
-    checkOptions(options, { validate: 'function', signal: SIGNAL })
+    checkOptions(options, { codec: CODEC, validate: 'function', signal: SIGNAL })
     assertCanSend(context, options.signal)
-    if (this.#subscriptions.has(topic))
-      throw new HearsayError('ERR_BUSY', `already subscribed to "${topic}": use that subscription, or close it first`)
+    if (this.#subscriptions.has(topic)) throw alreadyOpen('gossipsub topic', topic)
     if (this.#subscriptions.size >= maxTopicsPerPeer)
       throw new HearsayError('ERR_TOO_LARGE', `this node has reached gossipsub.maxTopicsPerPeer (${maxTopicsPerPeer})`)
     const subscription = new GossipsubSubscription(context, topic, options, () => {
@@ -101,21 +121,28 @@ export class Gossipsub {
    * Resolves once the message has been handed to the network and the topic's send queues have room, not when it has
    * been delivered.
    *
-   * @param payload - A string (sent as UTF-8) or bytes, at most `maxMessageBytes` (default: 1 MiB).
+   * @param value - A value for the `codec` option, at most `maxMessageBytes` (default: 1 MiB) when encoded. By default, a
+   *   string (sent as UTF-8) or bytes.
    * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const { sentTo } = await node.gossipsub.publish('prices', '42.5')
    */
-  async publish(topic: string, payload: string | Uint8Array, options: SendOptions = {}): Promise<GossipsubReceipt> {
-    const { signal } = checkOptions(options, { signal: SIGNAL })
+  async publish<const C extends CodecOption = 'bytes'>(
+    topic: string,
+    value: Encodable<Decoded<NoInfer<C>>>,
+    options: WaitOptions & { readonly codec?: C | undefined } = {},
+  ): Promise<GossipsubReceipt> {
+    const { signal, codec } = checkOptions(options, { ...WAIT_RULES, codec: CODEC })
     const { maxTopicLength, maxMessageBytes } = this.#settings.layer.options
     checkText('topic', topic, maxTopicLength)
-    const bytes = checkedPayload(payload, maxMessageBytes, 'gossipsub.maxMessageBytes')
+    const bytes = checkedPayload(encodeValue(resolveCodec(codec), value), maxMessageBytes, 'gossipsub.maxMessageBytes')
     assertCanSend(this.#context, signal)
     this.#drain.beforeSend()
     const receipt = this.#context.run(() => this.#mounted.layer.publish(topic, bytes))
     this.#received.add(receipt.id)
-    await this.#mounted.drained({ key: topicQueue(topic), signal })
+    await withWaitLimits(this.#context.host, 'publish()', options, (ended) =>
+      this.#mounted.drained({ key: topicQueue(topic), signal: ended }),
+    )
     return { ...receipt, id: formatMessageId(receipt.id) }
   }
 
@@ -154,14 +181,19 @@ export class Gossipsub {
     const message = this.#toMessage({ id, topic, data, via, publisher: from, hops })
     const { validationTimeoutMs } = this.#settings
     const report = (result: Judgment): void => {
-      if (typeof result === 'object') warnOfCallback(context, `gossipsub validate ("${topic}")`, result.error)
+      if (typeof result === 'object')
+        warnOfCallback(
+          handleContext(context, 'gossipsub topic', topic),
+          `gossipsub validate ("${topic}")`,
+          result.error,
+        )
       if (!context.node.isClosed) context.run(() => layer.report(id, typeof result === 'object' ? 'ignore' : result))
     }
     void Promise.resolve().then(() => judge(context.host, validationTimeoutMs, () => validate(message), report))
     return 'defer'
   }
 
-  #toMessage({ id, topic, data, via, publisher = EMPTY, hops = 0 }: Omit<TopicMessageEvent, 'type'>): GossipsubMessage {
+  #toMessage({ id, topic, data, via, publisher = EMPTY, hops = 0 }: Omit<TopicMessageEvent, 'type'>): RawMessage {
     const from = decodeUtf8(publisher)
     return { id: formatMessageId(id), topic, payload: data, from, via: nameOf(this.#context, via), hops }
   }

@@ -1,14 +1,24 @@
-import { EventEmitter } from 'events'
-import type { Verdict } from 'hearsay'
-import { type BoundedStreamOptions, safely } from 'hearsay-common/io'
-import { type Context, Iterators } from 'hearsay/plugin-api'
+import type { Codec, CodecOption, Verdict } from 'hearsay'
+import { errorMessage } from 'hearsay-common'
+import type { BoundedStreamOptions } from 'hearsay-common/io'
+import {
+  type Context,
+  decodeValue,
+  Handle,
+  handleContext,
+  type HandleEvents,
+  Iterators,
+  resolveCodec,
+} from 'hearsay/plugin-api'
 
 /** A message on a GossipSub topic. */
-export interface GossipsubMessage {
+export interface GossipsubMessage<T = Uint8Array> {
   readonly id: string
   readonly topic: string
   /** Shared with other listeners and with the copies that are still to be sent, so do not modify it. */
   readonly payload: Uint8Array
+  /** The payload as decoded by the subscription's codec. */
+  readonly value: T
   /** The name of the publisher. Messages are not signed, so any member could forge it. */
   readonly from: string
   /** The name of the member that this copy came from. */
@@ -17,6 +27,9 @@ export interface GossipsubMessage {
   readonly hops: number
 }
 
+/** A message before its payload is decoded. */
+export type RawMessage = Omit<GossipsubMessage, 'value'>
+
 /**
  * The result of validation. `'accept'` delivers and forwards the message. `'reject'` discards it and lowers the score
  * of the members that sent it. `'ignore'` discards it without a penalty.
@@ -24,86 +37,93 @@ export interface GossipsubMessage {
 export type GossipsubVerdict = Verdict
 
 /** Options for `node.gossipsub.subscribe()`. */
-export interface GossipsubSubscribeOptions {
+export interface GossipsubSubscribeOptions<T = Uint8Array> {
+  /** Converts payloads to `message.value`. One that it rejects causes the warning `ERR_UNDECODABLE`. Default: `'bytes'`. */
+  readonly codec?: CodecOption<T> | undefined
   /**
    * Checks each message from another member before it is delivered or forwarded. If it throws, returns something else
    * or exceeds `validationTimeoutMs`, the message is ignored and an `ERR_CALLBACK` warning is emitted. Default: accept
    * all.
    */
-  readonly validate?: (message: GossipsubMessage) => GossipsubVerdict | Promise<GossipsubVerdict>
+  readonly validate?: (message: GossipsubMessage<T>) => GossipsubVerdict | Promise<GossipsubVerdict>
   /** Closes the subscription when aborted. */
   readonly signal?: AbortSignal
 }
 
 /** The events of a {@link GossipsubSubscription}. */
-export interface GossipsubEvents {
-  message: [message: GossipsubMessage]
+export interface GossipsubEvents<T = Uint8Array> extends HandleEvents {
+  message: [message: GossipsubMessage<T>]
 }
 
 /**
  * A subscription to a topic. Every `message` listener and every async iterator receives each message once.
  *
+ * `ready()` resolves when the node has joined. `close()` unsubscribes, and iterators end after their buffered messages.
+ *
  * @example
  * node.gossipsub.subscribe('prices').on('message', ({ from }) => console.log(from))
  */
-export class GossipsubSubscription
-  extends EventEmitter<GossipsubEvents>
-  implements AsyncIterable<GossipsubMessage>, Disposable
+export class GossipsubSubscription<T = Uint8Array>
+  extends Handle<GossipsubEvents<T>>
+  implements AsyncIterable<GossipsubMessage<T>>
 {
-  readonly topic: string
   /** @internal */
-  readonly validate: GossipsubSubscribeOptions['validate']
-  readonly #iterators: Iterators<GossipsubMessage>
-  readonly #signal: AbortSignal | undefined
-  readonly #close = (): void => this.close()
-  #onClose: (() => void) | undefined
+  readonly validate: ((message: RawMessage) => GossipsubVerdict | Promise<GossipsubVerdict>) | undefined
+  readonly #context: Context
+  readonly #codec: Codec<T>
+  readonly #iterators: Iterators<GossipsubMessage<T>>
+  readonly #onClose: () => void
 
   /** @internal Use `node.gossipsub.subscribe()`. */
-  constructor(context: Context, topic: string, { validate, signal }: GossipsubSubscribeOptions, onClose: () => void) {
-    super()
-    this.topic = topic
-    this.validate = validate
+  constructor(context: Context, topic: string, options: GossipsubSubscribeOptions<T>, onClose: () => void) {
+    const { validate, signal } = options
+    const codec = resolveCodec(options.codec) as Codec<T>
+    super(context, 'gossipsub topic', topic, signal)
+    this.validate =
+      validate &&
+      ((raw) => {
+        const message = this.#decode(raw)
+        return message === undefined ? 'ignore' : validate(message)
+      })
+    this.#context = handleContext(context, 'gossipsub topic', topic)
+    this.#codec = codec
     this.#iterators = new Iterators(context)
-    this.#signal = signal
     this.#onClose = onClose
-    signal?.addEventListener('abort', this.#close)
-  }
-
-  /** Whether the subscription has been closed. */
-  get isClosed(): boolean {
-    return this.#onClose === undefined
   }
 
   /**
    * Returns an async iterator of future messages. It ends when the subscription closes or the signal is aborted. If its
    * buffer overflows, the oldest message is dropped and counted as `ERR_SLOW_CONSUMER` in `stats().dropped`.
    */
-  messages(options?: BoundedStreamOptions): AsyncIterableIterator<GossipsubMessage> {
+  messages(options?: BoundedStreamOptions): AsyncIterableIterator<GossipsubMessage<T>> {
     return this.#iterators.open(options)
   }
 
   /** Returns {@link messages} with its default options. */
-  [Symbol.asyncIterator](): AsyncIterableIterator<GossipsubMessage> {
+  [Symbol.asyncIterator](): AsyncIterableIterator<GossipsubMessage<T>> {
     return this.messages()
   }
 
-  /** Unsubscribes. Iterators end after yielding their buffered messages. */
-  close(): void {
-    const onClose = this.#onClose
-    this.#onClose = undefined
-    this.#signal?.removeEventListener('abort', this.#close)
-    this.#iterators.end()
-    onClose?.()
-  }
-
-  /** Calls {@link close} at the end of a `using` block. */
-  [Symbol.dispose](): void {
-    this.close()
-  }
-
   /** @internal */
-  deliver(message: GossipsubMessage): void {
+  deliver(raw: RawMessage): void {
+    const message = this.#decode(raw)
+    if (message === undefined) return
     this.#iterators.push(message)
-    safely(() => this.emit('message', message))
+    this.dispatch('message', message)
+  }
+
+  protected override release(): [] {
+    this.#iterators.end()
+    this.#onClose()
+    return []
+  }
+
+  #decode(raw: RawMessage): GossipsubMessage<T> | undefined {
+    try {
+      return { ...raw, value: decodeValue(this.#codec, raw.payload, `a message on "${this.name}"`) }
+    } catch (error) {
+      this.#context.warn({ code: 'ERR_UNDECODABLE', message: errorMessage(error), peer: raw.via })
+      return undefined
+    }
   }
 }

@@ -1,8 +1,10 @@
-import type { OpenStoreOptions, StoreOptions } from 'hearsay'
+import type { CodecOption, OpenStoreOptions, StoreOptions } from 'hearsay'
 import type { Overrides } from 'hearsay-common'
 
 /** Options for `node.mailbox()`. Use the same ones on all nodes, apart from `durable`. */
-export interface MailboxOptions extends Pick<OpenStoreOptions, 'durable'> {
+export interface MailboxOptions extends Pick<OpenStoreOptions, 'durable' | 'signal'> {
+  /** Converts the values that you send to payloads, and payloads to `message.value`. Default: `'bytes'`. */
+  readonly codec?: CodecOption | undefined
   /**
    * The number of nodes, including this one, that must hold a message or an acknowledgment before its call resolves.
    * Default: 2, so a cluster of one node needs `replicas: 1`.
@@ -55,11 +57,13 @@ export interface MailboxSendResult {
 }
 
 /** A message that has not been acknowledged. */
-export interface MailboxMessage {
+export interface MailboxMessage<T = Uint8Array> {
   /** The recipient. */
   readonly to: string
   readonly id: string
   readonly payload: Uint8Array
+  /** The payload, as decoded by the mailbox's codec. */
+  readonly value: T
   /** The payload, decoded as UTF-8. */
   readonly text: string
   /** When the message was sent, in milliseconds since the Unix epoch, by the clock of the node that accepted it. */
@@ -68,8 +72,8 @@ export interface MailboxMessage {
   readonly expiresAt: number
 }
 
-/** A message that will not be delivered any more. */
-export interface ExpiredMessage extends MailboxMessage {
+/** A message that will not be delivered any more. Its `value` is undefined if the codec rejects the payload. */
+export interface ExpiredMessage<T = Uint8Array> extends MailboxMessage<T | undefined> {
   /**
    * `'ttl'` if its time to live has passed. `'quarantine'` if this node was away for so long that the others no longer know
    * whether the message was acknowledged.

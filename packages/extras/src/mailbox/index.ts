@@ -6,9 +6,10 @@ import {
   type OptionTable,
   resolveOptions,
   type Rules,
+  SIGNAL,
   typesOf,
 } from 'hearsay-common'
-import { type Plugin, STORE_DEFAULTS } from 'hearsay/plugin-api'
+import { CODEC, type Plugin, resolveCodec, STORE_DEFAULTS, type TypedCodec } from 'hearsay/plugin-api'
 import { store } from 'hearsay/plugins'
 import type { MailboxOptions } from './api.ts'
 import { Mailbox, type MailboxSettings } from './mailbox.ts'
@@ -19,6 +20,10 @@ export type { Mailbox } from './mailbox.ts'
 
 /** The method that {@link mailbox} adds to a node. */
 export interface MailboxApi {
+  /** Opens a mailbox whose values have the type `T`. */
+  mailbox<T>(name: string, options: MailboxOptions & { readonly codec: TypedCodec<T> }): Promise<Mailbox<T>>
+  /** Opens a mailbox of strings. */
+  mailbox(name: string, options: MailboxOptions & { readonly codec: 'text' }): Promise<Mailbox<string>>
   /**
    * Opens a mailbox, which holds the messages of any number of recipients. Its data is in the replicated store
    * `mailbox:NAME`.
@@ -43,6 +48,8 @@ const RULES: Rules<MailboxOptions> = {
   ...typesOf(resolveOptions<MailboxSettings>('mailbox', {}, SETTINGS)),
   durable: ['string', 'object'],
   store: 'object',
+  codec: CODEC,
+  signal: SIGNAL,
 }
 const { maxValueBytes: _maxValueBytes, ...STORE_RULES } = typesOf(STORE_DEFAULTS)
 
@@ -61,24 +68,27 @@ export function mailbox(...none: []): Plugin<MailboxApi> {
     name: 'mailbox',
     setup(context) {
       const stores = context.use(store())
-      const mailboxes = new Set<Mailbox>()
+      const mailboxes = new Set<Mailbox<unknown>>()
       context.diagnose(() => [...mailboxes].flatMap((open) => Mailbox.findingsOf(open)))
       return {
-        async mailbox(name, options = {}) {
+        async mailbox(name: string, options: MailboxOptions = {}) {
           checkName('mailbox', name, 100)
-          const { durable, store: storeSettings = {}, ...rest } = checkOptions(options, RULES)
+          const { durable, signal, codec, store: storeSettings = {}, ...rest } = checkOptions(options, RULES)
           checkOptions(storeSettings, STORE_RULES, 'store')
           const settings = resolveOptions<MailboxSettings>('mailbox', rest, SETTINGS)
+          const values = resolveCodec(codec)
           const records = await stores.store(`mailbox:${name}`, {
             ...storeSettings,
             durable,
+            signal,
             codec: RECORD_CODEC,
             conflicts: { '': 'all' },
             maxValueBytes: MAX_MESSAGE_BYTES + RECORD_OVERHEAD_BYTES,
           })
-          const opened = await Mailbox.open(context, name, records, settings, (closed) => mailboxes.delete(closed))
+          const opened = await Mailbox.open(context, name, records, settings, values)
           if (!opened.isClosed) mailboxes.add(opened)
-          return opened
+          records.on('close', () => mailboxes.delete(opened))
+          return opened as never
         },
       }
     },

@@ -1,10 +1,11 @@
-import type { Finding, LeaveOptions, LeaveResult, StoredEntry } from 'hearsay'
+import type { Codec, Finding, LeaveOptions, StoredEntry, UnconfirmedState } from 'hearsay'
 import {
   assertNotAborted,
   badOption,
   checkedPayload,
   checkName,
   checkOptions,
+  errorMessage,
   HearsayError,
   integers,
   positiveNumbers,
@@ -13,7 +14,19 @@ import {
   toHex,
   WAIT_RULES,
 } from 'hearsay-common'
-import { type Context, decodeText, type ReplicatedStore, runInTurns, validateAckOptions } from 'hearsay/plugin-api'
+import type { WaitOptions } from 'hearsay-common/io'
+import {
+  type Context,
+  decodeText,
+  decodeValue,
+  type Encodable,
+  encodeValue,
+  Handle,
+  handleContext,
+  type ReplicatedStore,
+  runInTurns,
+  validateAckOptions,
+} from 'hearsay/plugin-api'
 import type {
   ExpiredMessage,
   MailboxMessage,
@@ -43,17 +56,19 @@ const OVERDUE_MS = 600_000
  * Holds messages for recipients that are often offline, until they acknowledge them. Every node that opens the mailbox has
  * all messages, so a recipient can use any node.
  *
+ * `close()` waits until a peer confirms that it has all messages, and otherwise reports the mailbox's store.
+ *
  * @example
  * const node = await createNode({ plugins: [mailbox()] })
  * const mail = await node.mailbox('chat', { replicas: 1 })
  * await mail.send('bob', 'hello', { id: 'alice/1' })
  * for await (const message of mail.receive('bob')) await mail.ack(message.to, message.id)
  */
-export class Mailbox implements AsyncDisposable {
-  readonly name: string
+export class Mailbox<T = Uint8Array> extends Handle {
   readonly #context: Context
   readonly #store: ReplicatedStore<MailboxRecord>
   readonly #settings: MailboxSettings
+  readonly #codec: Codec<T>
   readonly #index = new PendingIndex()
   /** The functions that end the open iterators. */
   readonly #streams = new Set<() => void>()
@@ -63,30 +78,34 @@ export class Mailbox implements AsyncDisposable {
     name: string,
     store: ReplicatedStore<MailboxRecord>,
     settings: MailboxSettings,
+    codec: Codec<T>,
   ) {
-    this.name = name
-    this.#context = context
+    super(context, 'mailbox', name, undefined)
+    this.#context = handleContext(context, 'mailbox', name)
+    this.#codec = codec
+    store.on('warning', (warning) => this.dispatch('warning', warning))
+    store.on('close', () => void this.close().catch(() => {}))
     this.#store = store
     this.#settings = settings
   }
 
   /** @internal Use `node.mailbox`. */
-  static async open(
+  static async open<T>(
     context: Context,
     name: string,
     store: ReplicatedStore<MailboxRecord>,
     settings: MailboxSettings,
-    onClosed: (mailbox: Mailbox) => void,
-  ): Promise<Mailbox> {
+    codec: Codec<T>,
+  ): Promise<Mailbox<T>> {
     const { host } = context
-    const mailbox = new Mailbox(context, name, store, settings)
-    void mailbox.#follow().then(() => onClosed(mailbox))
+    const mailbox = new Mailbox(context, name, store, settings, codec)
+    void mailbox.#follow()
     await runInTurns(host, mailbox.#load(), () => new Promise((resolve) => host.defer(resolve)))
     return mailbox
   }
 
   /** @internal Reports expired messages that the application does not collect. */
-  static findingsOf(mailbox: Mailbox): Finding[] {
+  static findingsOf(mailbox: Mailbox<unknown>): Finding[] {
     const limit = mailbox.#now() - OVERDUE_MS
     let count = 0
     for (const { expiresAt } of mailbox.#index.all()) if (expiresAt < limit) count++
@@ -95,8 +114,8 @@ export class Mailbox implements AsyncDisposable {
     return count === 0 || mailbox.isClosed ? [] : [{ code: 'ERR_MAILBOX_EXPIRED', message, advice }]
   }
 
-  /** Whether the mailbox or its node has been closed. */
-  get isClosed(): boolean {
+  /** Whether the mailbox or its node is closed or closing. */
+  override get isClosed(): boolean {
     return this.#store.isClosed
   }
 
@@ -110,19 +129,20 @@ export class Mailbox implements AsyncDisposable {
    * or `ERR_CLOSED`, the message may still be delivered: retry with the same `id`, on any node.
    *
    * @param to - Any name of 1 to 128 bytes of UTF-8. Recipients need not be registered.
-   * @param payload - A string (stored as UTF-8) or bytes, at most `maxMessageBytes`.
+   * @param value - A value for the mailbox's codec; by default, a string (stored as UTF-8) or bytes. At most
+   *   `maxMessageBytes` when encoded.
    * @throws {HearsayError} Also `ERR_TOO_LARGE`; `ERR_MAILBOX_FULL` if the recipient has `maxMessages` messages;
    *   `ERR_STORE_FULL`; `ERR_CORRUPT`; `ERR_BAD_OPTION`. After these, nothing was stored.
    * @example
    * const mail = await node.mailbox('chat')
    * await mail.send('bob', 'hello', { id: 'alice/1', ttlMs: 3_600_000 })
    */
-  async send(to: string, payload: string | Uint8Array, options: MailboxSendOptions = {}): Promise<MailboxSendResult> {
+  async send(to: string, value: Encodable<T>, options: MailboxSendOptions = {}): Promise<MailboxSendResult> {
     const { ttlMs: maxTtlMs, maxMessageBytes, maxMessages } = this.#settings
     checkOptions(options, { ...WAIT_RULES, id: 'string', ttlMs: positiveNumbers(maxTtlMs), replicas: integers(1) })
     const { id = toHex(this.#context.host.crypto.randomBytes(16)), ttlMs = maxTtlMs, ...writeOptions } = options
     const key = keyOf(to, id)
-    const bytes = checkedPayload(payload, maxMessageBytes, 'maxMessageBytes')
+    const bytes = checkedPayload(encodeValue(this.#codec, value), maxMessageBytes, 'maxMessageBytes')
     const known = this.#read(key)
     if (known !== undefined) {
       // The earlier call may not have reached its replicas, so the message is written again.
@@ -158,11 +178,11 @@ export class Mailbox implements AsyncDisposable {
    *   await mail.ack('bob', id)
    * }
    */
-  receive(to: string, options: Abortable = {}): AsyncIterableIterator<MailboxMessage> {
+  receive(to: string, options: Abortable = {}): AsyncIterableIterator<MailboxMessage<T>> {
     checkName('recipient', to)
     const yielded = new WeakSet<PendingEntry>()
     let [wakeUp, cancelPoll] = [(): void => {}, (): void => {}]
-    const scan = (): Iterator<MailboxMessage> => {
+    const scan = (): Iterator<MailboxMessage<T>> => {
       const [entries, now] = [this.#index.of(to), this.#now()]
       cancelPoll()
       // A message that looks expired is pending again if a fast clock is corrected.
@@ -224,7 +244,7 @@ export class Mailbox implements AsyncDisposable {
    *   await mail.discard(to, id)
    * }
    */
-  expired(options: Abortable = {}): AsyncIterableIterator<ExpiredMessage> {
+  expired(options: Abortable = {}): AsyncIterableIterator<ExpiredMessage<T>> {
     const [yielded, quarantined] = [new WeakSet<PendingEntry>(), new Set<string>()]
     const poll = (wake: () => void): (() => void) => {
       const schedule = (): (() => void) =>
@@ -272,23 +292,12 @@ export class Mailbox implements AsyncDisposable {
    *
    * @throws {HearsayError} As `ReplicatedStore.ready()`.
    */
-  ready(options: Abortable & { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
-    return this.#store.ready(options as { signal?: AbortSignal; timeoutMs?: number })
+  override ready(options: WaitOptions = {}): Promise<void> {
+    return this.#store.ready(options)
   }
 
-  /**
-   * Closes the mailbox on this node, and waits until a peer confirms that it has all messages, for 10 seconds by default.
-   *
-   * @returns The mailbox's store in `unconfirmed` if no peer confirmed.
-   * @throws {HearsayError} `ERR_BAD_OPTION`
-   */
-  close(options?: LeaveOptions): Promise<LeaveResult> {
-    return this.#store.close(options)
-  }
-
-  /** Calls {@link close} at the end of an `await using` block. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close()
+  protected override async release(options: LeaveOptions): Promise<readonly UnconfirmedState[]> {
+    return (await this.#store.close(options)).unconfirmed
   }
 
   #now(): number {
@@ -370,7 +379,7 @@ export class Mailbox implements AsyncDisposable {
     entries: Iterable<PendingEntry>,
     yielded: WeakSet<PendingEntry>,
     isExpired: boolean,
-  ): Generator<MailboxMessage> {
+  ): Generator<MailboxMessage<T>> {
     const now = this.#now()
     const due: PendingEntry[] = []
     for (const entry of entries) if (entry.expiresAt <= now === isExpired && !yielded.has(entry)) due.push(entry)
@@ -379,24 +388,32 @@ export class Mailbox implements AsyncDisposable {
       const record = values && prevailing(values, this.#settings.dedupeMs)
       if (record?.state !== 'pending' || record.expiresAt <= this.#now() !== isExpired) continue
       yielded.add(entry)
-      yield messageOf(record)
+      const message = this.#messageOf(record)
+      if (isExpired || 'value' in message) yield message
     }
   }
 
-  *#scanExpired(yielded: WeakSet<PendingEntry>, quarantined: Set<string>): Generator<ExpiredMessage> {
+  /** Leaves `value` out if the codec rejects the payload. Such a message is not delivered, and expires. */
+  #messageOf({ to, id, payload, sentAt, expiresAt }: MessageRecord): MailboxMessage<T> {
+    const message = { to, id, payload, text: decodeText(payload), sentAt, expiresAt }
+    try {
+      return { ...message, value: decodeValue(this.#codec, payload, `message ${JSON.stringify(id)}`) }
+    } catch (error) {
+      this.#context.warn({ code: 'ERR_UNDECODABLE', message: `mailbox "${this.name}": ${errorMessage(error)}` })
+      return message as MailboxMessage<T>
+    }
+  }
+
+  *#scanExpired(yielded: WeakSet<PendingEntry>, quarantined: Set<string>): Generator<ExpiredMessage<T>> {
     for (const message of this.#scan(this.#index.all(), yielded, true)) yield { ...message, reason: 'ttl' }
     if (this.isClosed || this.#store.quarantine.size === 0) return
     for (const [key, { values }] of [...this.#store.quarantine.entries()]) {
       const record = prevailing(values, this.#settings.dedupeMs)
       if (record.state !== 'pending' || quarantined.has(key)) continue
       quarantined.add(key)
-      yield { ...messageOf(record), reason: 'quarantine' }
+      yield { ...this.#messageOf(record), reason: 'quarantine' }
     }
   }
-}
-
-function messageOf({ to, id, payload, sentAt, expiresAt }: MessageRecord): MailboxMessage {
-  return { to, id, payload, text: decodeText(payload), sentAt, expiresAt }
 }
 
 /** Returns whether a key has both a receipt and a copy of the message, which a retry wrote concurrently. */

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'events'
 import { badOption, checkedPayload, copyPayload, HearsayError } from 'hearsay-common'
-import { type BoundedStreamOptions, safely } from 'hearsay-common/io'
+import { type BoundedStreamOptions, safely, type WaitOptions } from 'hearsay-common/io'
 import type { DeliveredEvent } from 'hearsay/core'
 import {
   BestEffortDrain,
@@ -10,7 +10,6 @@ import {
   type MountedProtocol,
   nameOf,
   PublishQueue,
-  type SendOptions,
 } from 'hearsay/plugin-api'
 import type { RelaySettings } from './options.ts'
 import type { BatchRelay } from './protocol/batch/batch-relay.ts'
@@ -115,13 +114,12 @@ export class Relay extends EventEmitter<RelayEvents> {
    * @example
    * await node.relay.publish('transfer 1')
    */
-  async publish(payload: string | Uint8Array, options: SendOptions = {}): Promise<string> {
+  async publish(payload: string | Uint8Array, options: WaitOptions = {}): Promise<string> {
     const { announce, stem, hasStem } = this.#settings
     const bytes = checkedPayload(payload, stem.maxPayloadBytes, 'relay.maxPayloadBytes')
     const share = Math.max((4 * bytes.length) / announce.maxRetainedBytes, 2 / announce.maxAnnounced)
-    const id = await this.#itemPacer.run(share, () => this.#items.layer.broadcast(bytes, hasStem), options)
-    await this.#items.drained(options)
-    return formatId(id)
+    const send = (): number => this.#items.layer.broadcast(bytes, hasStem)
+    return formatId(await this.#itemPacer.run(this.#items, share, send, options))
   }
 
   /**
@@ -138,7 +136,7 @@ export class Relay extends EventEmitter<RelayEvents> {
   async publishBatch(
     header: string | Uint8Array,
     items: readonly (string | Uint8Array)[],
-    options: SendOptions = {},
+    options: WaitOptions = {},
   ): Promise<string> {
     const { maxHeaderBytes, maxItems, maxBatchBytes, maxRetained } = this.#settings.batch
     const head = checkedPayload(header, maxHeaderBytes, 'relay.batch.maxHeaderBytes')
@@ -149,9 +147,8 @@ export class Relay extends EventEmitter<RelayEvents> {
       const limits = `the limits are ${maxItems} and ${maxBatchBytes}`
       throw new HearsayError('ERR_TOO_LARGE', `the batch has ${copies.length} items and ${bytes} bytes, but ${limits}`)
     }
-    const id = await this.#batchPacer.run(2 / maxRetained, () => this.#batches.layer.broadcast(head, copies), options)
-    await this.#batches.drained(options)
-    return formatId(id)
+    const send = (): number => this.#batches.layer.broadcast(head, copies)
+    return formatId(await this.#batchPacer.run(this.#batches, 2 / maxRetained, send, options))
   }
 
   /**
@@ -203,7 +200,12 @@ class Pacer {
   }
 
   /** @param share - The fraction of a window's capacity that the call uses. */
-  run(share: number, broadcast: () => number, options: SendOptions): Promise<number> {
+  run(
+    protocol: Parameters<PublishQueue['publish']>[0],
+    share: number,
+    broadcast: () => number,
+    options: WaitOptions,
+  ): Promise<number> {
     const hasRoom = (): boolean => {
       const now = this.#context.host.now()
       if (now >= this.#window.endsAt) this.#window = { endsAt: now + this.#windowMs, used: 0 }
@@ -214,6 +216,6 @@ class Pacer {
       this.#window.used += share
       return this.#context.run(broadcast)
     }
-    return this.#queue.run(hasRoom, send, options)
+    return this.#queue.publish(protocol, hasRoom, send, options)
   }
 }

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'events'
 import type { Member } from 'hearsay'
 import { checkedPayload, checkOptions, integers, numbers, typesOf } from 'hearsay-common'
-import { type BoundedStreamOptions, safely } from 'hearsay-common/io'
+import { type BoundedStreamOptions, safely, type WaitOptions } from 'hearsay-common/io'
 import type { DeliveredEvent, PeerId } from 'hearsay/core'
 import {
   BestEffortDrain,
@@ -14,7 +14,6 @@ import {
   type Plugin,
   type PluginContext,
   PublishQueue,
-  type SendOptions,
 } from 'hearsay/plugin-api'
 import { MAX_ENTRIES } from './protocol/messages.ts'
 import { RUMOR_DEFAULTS, type RumorOptions, rumorOptions } from './protocol/options.ts'
@@ -154,7 +153,7 @@ export class Rumors extends EventEmitter<RumorEvents> implements AsyncIterable<R
    * @example
    * await node.rumor.publish('invalidate user:42')
    */
-  async publish(payload: string | Uint8Array, options: SendOptions = {}): Promise<string> {
+  async publish(payload: string | Uint8Array, options: WaitOptions = {}): Promise<string> {
     const { maxPayloadBytes, maxActive, maxRetainedBytes } = this.#options
     const bytes = checkedPayload(payload, maxPayloadBytes, 'rumor.maxPayloadBytes')
     const { layer } = this.#mounted
@@ -164,9 +163,7 @@ export class Rumors extends EventEmitter<RumorEvents> implements AsyncIterable<R
       this.#drain.beforeSend()
       return this.#context.run(() => layer.broadcast(bytes))
     }
-    const id = await this.#queue.run(hasRoom, send, options)
-    await this.#mounted.drained(options)
-    return formatId(id)
+    return formatId(await this.#queue.publish(this.#mounted, hasRoom, send, options))
   }
 
   /**

@@ -72,6 +72,8 @@ export interface BaseNodeEvents {
   storm: [storm: Storm]
   /** A problem that needs an operator's attention. Emitted at most once a minute per peer and code. */
   warning: [warning: NodeWarning]
+  /** The node has closed, for whatever reason. Emitted once. `node.events()` ends instead. */
+  close: []
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { EventEmitter } from 'events'
+import type { WaitOptions } from 'hearsay-common/io'
 import type { Finding } from '../transport/ports.ts'
 import type { BaseNodeEvent, BaseNodeEvents, BaseNodeStats, JoinResult, Member, ProtocolStatus } from './api.ts'
 import type { EventStream, EventStreamOptions } from './event-stream.ts'
@@ -8,21 +9,23 @@ import type { LeaveOptions, LeaveResult } from './leave.ts'
 /** The part of a node that does not come from a plugin: its identity, its member list and its lifecycle. */
 export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable {
   /**
-   * Resolves when this node is in a cluster, or has closed. Never rejects.
+   * Resolves when this node is in a cluster.
    *
    * A node is in a cluster once it has joined a ready member, or a ready member has joined it. A node that is one of its
    * own seeds starts the cluster after two probe intervals (2 s), if each other seed is new too, refuses the connection or
    * has a name that does not exist. While a seed might be running but is unreachable, the node keeps waiting, and emits
    * the warning `ERR_NO_SEED`.
-   * Without seeds, the promise resolves once any members in the snapshot have been tried.
+   * Without seeds, the node is ready once any members in the snapshot have been tried.
    *
    * Being ready does not imply a quorum; see the `partition` option.
    *
+   * @param options - `timeoutMs` defaults to 60,000, and may be `Infinity`. After a timeout, the node keeps trying to join.
+   * @throws {HearsayError} `ERR_TIMEOUT`, with the reason for each seed; `ERR_ABORTED`; `ERR_CLOSED`; `ERR_BAD_OPTION`.
    * @example
    * const node = await createNode({ bind: '127.0.0.1:0', join: '127.0.0.1:7946' })
-   * await node.ready
+   * await node.ready()
    */
-  readonly ready: Promise<void>
+  ready(options?: WaitOptions): Promise<void>
   /**
    * Resolves when this node has joined another node, or has tried each seed once. Members known by then were in the
    * cluster before this node.

@@ -97,7 +97,7 @@ describe('a cluster without seeds', () => {
       await net.advance(10_000)
       const undo = net.partition(net.nodes.slice(0, 2), [old as BaseNode])
       const successor = await net.restart(old as BaseNode, { name, join: 'stranger' })
-      await net.settle(successor.ready)
+      await net.settle(successor.ready())
       undo()
       for (let i = 0; i < 100; i++) {
         successor.setTags({ i: String(i) }) // keeps gossip queued
@@ -129,7 +129,7 @@ describe('a node that starts during a partition', () => {
     await net.advance(ms)
     net.heal()
     expect(await net.until(() => isWhole(net.nodes), 60_000, 50)).toBeLessThanOrEqual(HEAL_MS)
-    await net.settle(late.ready, 100)
+    await net.settle(late.ready(), 100)
   })
 })
 

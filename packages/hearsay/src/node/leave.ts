@@ -1,4 +1,4 @@
-/** Options for `node.leave()`. */
+/** Options for `node.leave()`, and for `close()` on any handle. */
 export interface LeaveOptions {
   /** How long to wait for peers to confirm this node's state, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number | undefined
@@ -6,13 +6,13 @@ export interface LeaveOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The result of `node.leave()`. */
+/** The result of `node.leave()`, and of `close()` on any handle. */
 export interface LeaveResult {
   /** The state that no peer confirmed. If it is empty, nothing was lost with this node. */
   readonly unconfirmed: readonly UnconfirmedState[]
 }
 
-/** State that a leaving node could not hand over to a peer. */
+/** State that a leaving node or a closing handle could not hand over to a peer. */
 export interface UnconfirmedState {
   /** The kind of state: `'store'`, `'quarantine'`, `'crdt'`, `'topic'`, `'payload'`, `'vote'`, `'ring'`, or a plugin's own name. */
   readonly kind: string

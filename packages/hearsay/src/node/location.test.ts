@@ -43,7 +43,7 @@ describe('the region and zone of a member', () => {
     const tags = { x: 'x'.repeat(505) }
     const a = await net.createNode({ name: 'a', region: 'r'.repeat(63), zone: 'z'.repeat(63), tags })
     const b = await net.createNode({ name: 'b', join: 'a' })
-    await net.settle(b.ready)
+    await net.settle(b.ready())
     expect(b.member('a')).toMatchObject({ region: 'r'.repeat(63), zone: 'z'.repeat(63), tags })
     expect(() => a.setTags({ x: 'x'.repeat(506) })).toThrow('tags are 513 bytes, the limit is 512')
   })

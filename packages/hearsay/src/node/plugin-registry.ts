@@ -86,7 +86,7 @@ export class PluginRegistry {
     const unconfirmed: UnconfirmedState[] = []
     const report = (state: UnconfirmedState): void => {
       unconfirmed.push(state)
-      warn({ code: 'ERR_UNCONFIRMED', message: state.message, peer: `${state.kind} ${state.name}` })
+      warn({ code: 'ERR_UNCONFIRMED', message: state.message, subject: `${state.kind} "${state.name}"` })
     }
     await this.#drain({ signal: this.#draining.signal, report })
     cancelTimeout()

@@ -87,6 +87,8 @@ export interface PluginEvent {
 export interface PluginContext<E extends PluginEvent = never, Stats extends object = object> {
   /** The node, without the additions of plugins. */
   readonly node: BaseNode
+  /** Resolves when the node is in a cluster, or has closed. Unlike `node.ready()`, it has no timeout and never rejects. */
+  readonly joined: Promise<void>
   /** The node's validated options. */
   readonly settings: NodeSettings
   /** The clock, timers, randomness and disk. */

@@ -290,7 +290,7 @@ describe('the members that a layer sees', () => {
     const tags = { full: 'x'.repeat(500) }
     const a = await net.createNode({ name: 'a', tags })
     const b = await net.createNode({ name: 'b', join: 'a' })
-    await net.settle(b.ready)
+    await net.settle(b.ready())
     expect(b.member('a')).toMatchObject({ instance: a.instance })
     expect({ ...b.member('a')?.tags }).toEqual(tags)
   })

@@ -40,7 +40,7 @@ export interface ReadinessContext {
  * routing, the distances in a cycle without such a node rise beyond the length of any path.
  */
 export class Readiness {
-  /** See `BaseNode.ready`. */
+  /** See `PluginContext.joined`. */
   readonly ready: Promise<void>
   /** See `BaseNode.seedsTried`. */
   readonly seedsTried: Promise<void>

@@ -6,7 +6,10 @@ const aliveCount = (node: DataNode): number => node.members().filter(({ status }
 
 function watch(node: DataNode): { isReady: boolean; readonly warnings: string[] } {
   const seen = { isReady: false, warnings: [] as string[] }
-  void node.ready.then(() => (seen.isReady = true))
+  node.ready({ timeoutMs: Infinity }).then(
+    () => (seen.isReady = true),
+    () => {},
+  )
   node.on('warning', ({ code, message }) => seen.warnings.push(`${code}: ${message}`))
   return seen
 }
@@ -26,7 +29,7 @@ describe('a first node', () => {
     const node = await net.createNode({ name: 'only', join: 'only' })
     const seen = watch(node)
     const replicas = [(await node.store('flags')).ready(), node.crdt('hits', GCounter).ready()]
-    await net.settle(node.ready)
+    await net.settle(node.ready())
     expect(net.now).toBeCloseTo(2000, -1)
     await net.settle(Promise.all(replicas), 3000)
     await net.advance(120_000)
@@ -38,7 +41,7 @@ describe('a first node', () => {
     const b = await createIdleMachine(net, 'b', true)
     const a = await net.createNode({ name: 'a', join: ['a', 'b', 'c'] })
     const seen = watch(a)
-    await net.settle(a.ready, 2100)
+    await net.settle(a.ready(), 2100)
     await net.advance(5000)
     expect(seen.warnings.at(-1)).toMatch(
       `ERR_NO_SEED: no seed could be joined: ${b.address} (connect ECONNREFUSED), c:`,
@@ -49,7 +52,7 @@ describe('a first node', () => {
     const net = dataNetwork()
     const partition = { expected: 3, policy: 'read-only-minority' } as const
     const node = await net.createNode({ name: 'a', join: ['a', 'b', 'c'], partition })
-    await net.settle(node.ready)
+    await net.settle(node.ready())
     await net.advance(120_000)
     expect([node.partition?.view.quorumStatus, node.partition?.mayWrite]).toEqual(['forming', false])
   })
@@ -64,7 +67,7 @@ describe('a first node', () => {
     expect(seen.isReady).toBe(false)
     expect(seen.warnings[0]).toMatch(/^ERR_NO_SEED: .*check that a seed is running/)
     heal()
-    await net.settle(a.ready)
+    await net.settle(a.ready())
     expect(aliveCount(a)).toBe(2)
   })
 
@@ -106,7 +109,7 @@ describe('a first node', () => {
       await net.advance(40_000)
       net.crash(first as DataNode)
       const restarted = await net.restart(first as DataNode)
-      await net.settle(restarted.ready)
+      await net.settle(restarted.ready())
       expect(aliveCount(restarted), `seed ${seed}`).toBe(3)
     }
   })
@@ -143,7 +146,7 @@ describe('a seed that does not respond', () => {
     await createIdleMachine(net, 'off', false)
     await net.createNode({ name: 'a' })
     const b = await net.createNode({ join: ['off', 'a'] })
-    await net.settle(Promise.all([b.ready, b.seedsTried]), 100)
+    await net.settle(Promise.all([b.ready(), b.seedsTried]), 100)
   })
 
   it('does not delay the retries of a seed that starts later', async () => {
@@ -153,7 +156,7 @@ describe('a seed that does not respond', () => {
     const b = await net.createNode({ join: ['off', 'a'] })
     await net.advance(1000)
     await net.restart(a)
-    await net.settle(b.ready, 1000)
+    await net.settle(b.ready(), 1000)
   })
 
   it('does not delay a node that a ready member joins', async () => {
@@ -161,7 +164,7 @@ describe('a seed that does not respond', () => {
     await createIdleMachine(net, 'off', false)
     const a = await net.createNode({ name: 'a', join: 'off' })
     void (await net.createNode()).join(a.address)
-    await net.settle(a.ready, 600)
+    await net.settle(a.ready(), 600)
   })
 })
 
@@ -217,7 +220,7 @@ it('a node without seeds tries all members of its snapshot before it is ready al
     await net.advance(2000)
     for (const node of [first, ...others]) net.crash(node as DataNode)
     const restarted = await net.restart(first as DataNode)
-    await net.settle(restarted.ready)
+    await net.settle(restarted.ready())
     expect(restarted.member(survivor?.name ?? '')?.status).toBe('alive')
   }
 })

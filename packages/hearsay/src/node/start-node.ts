@@ -4,16 +4,14 @@ import {
   badOption,
   checkOptions,
   checkString,
-  choices,
   errorMessage,
   HearsayError,
   isError,
   type NodeWarning,
   parseAddress,
-  SIGNAL,
-  TIMEOUT,
   WAIT_RULES,
 } from 'hearsay-common'
+import { awaitReady, READY_RULES, safely, Waiters, type WaitOptions } from 'hearsay-common/io'
 import { Addresses } from '../codec/memberlist/addresses.ts'
 import type { Env, PeerId } from '../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../core/event.ts'
@@ -99,6 +97,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   readonly #seeds: Seeds
   readonly #rejoiner: Rejoiner
   readonly #plugins: PluginRegistry
+  readonly #waiters: Waiters
   readonly #onAbort = (): void => void this.close()
   #tags: Readonly<Record<string, string>>
   /** Set once the plugins are installed, because it lists their protocols. */
@@ -123,6 +122,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     super()
     const { name, label, compress, dialect } = settings
     this.#host = host
+    this.#waiters = new Waiters(host)
     this.#settings = settings
     this.#tags = settings.tags
     this.#cluster = new ClusterName(plugins)
@@ -233,8 +233,17 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     return this.#closing !== undefined
   }
 
-  get ready(): Promise<void> {
-    return this.#readiness.ready
+  async ready(options: WaitOptions = {}): Promise<void> {
+    const describeWait = (): string => {
+      const [finding] = this.#readiness.findings()
+      return finding ? `${finding.message}; ${finding.advice}` : 'it has not joined a cluster yet'
+    }
+    await awaitReady(
+      this.#waiters,
+      `node ${this.name}`,
+      { catchUp: () => this.#readiness.ready, describeWait },
+      options,
+    )
   }
 
   get seedsTried(): Promise<void> {
@@ -267,7 +276,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
 
   async join(addresses: string | readonly string[], options: JoinOptions = {}): Promise<JoinResult> {
     this.#assertOpen()
-    checkOptions(options, { signal: SIGNAL, timeoutMs: [TIMEOUT, choices(Infinity)], replay: 'boolean' })
+    checkOptions(options, { ...READY_RULES, replay: 'boolean' })
     const hosts = [addresses].flat().map((address) => parseAddress(checkString('an address', address), DEFAULT_PORT))
     return this.#joiner.joinHosts(hosts, options)
   }
@@ -342,6 +351,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   }
 
   async #close(): Promise<void> {
+    this.#waiters.close(this.#closedError())
     this.#rejoiner.stop()
     this.#seeds.close()
     this.#settings.signal?.removeEventListener('abort', this.#onAbort)
@@ -355,10 +365,15 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     this.#host.close()
     this.#readiness.resolve()
     this.#resolveLeft()
+    safely(() => this.emit('close'))
   }
 
   #assertOpen(): void {
-    if (this.isClosed) throw new HearsayError('ERR_CLOSED', `node ${this.name} is closed`)
+    if (this.isClosed) throw this.#closedError()
+  }
+
+  #closedError(): HearsayError {
+    return new HearsayError('ERR_CLOSED', `node ${this.name} is closed`)
   }
 
   /** @throws {HearsayError} If the tags are invalid. */
@@ -495,6 +510,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     const { network } = this.#host
     return {
       node: this,
+      joined: this.#readiness.ready,
       settings: this.#settings,
       host: this.#host,
       keyring: this.#keyring,

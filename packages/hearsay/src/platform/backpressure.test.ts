@@ -24,7 +24,7 @@ it('delivers every awaited message of a burst on a new connection, without repai
 
 it('applies backpressure while the connection is being dialed and encrypted', async () => {
   const { a, b } = await pair(new Uint8Array(32))
-  await b.ready
+  await b.ready()
   expect(b.stats().connections).toBe(0)
   for (let id = 0; id < 800; id++) {
     b.raw.send('a', { id, body: new Uint8Array(60_000) })

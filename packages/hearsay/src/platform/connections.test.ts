@@ -308,7 +308,7 @@ describe('the limit on inbound streams', () => {
     expect(a.stats()).toMatchObject({ streamsRejected: LIMIT, dropped: { ERR_TOO_MANY_CONNECTIONS: LIMIT } })
     expect(newest.filter(({ isClosed }) => isClosed)).toEqual([])
     const b = await startNode('b', { join: a.address })
-    await b.ready
+    await b.ready()
     expect(a.members().length).toBe(2)
   })
 

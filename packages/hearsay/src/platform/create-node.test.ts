@@ -36,7 +36,7 @@ describe('nodes on real sockets', () => {
     const a = await startNode('a', { tags: { role: 'web' } })
     const b = await startNode('b', { join: a.address })
     const c = await startNode('c', { join: [b.address] })
-    await Promise.all([b.ready, c.ready])
+    await Promise.all([b.ready(), c.ready()])
     await waitUntil('all nodes list three members', () => [a, b, c].every((node) => node.members().length === 3))
     expect(c.member('a')?.tags).toEqual({ role: 'web' })
     const received: string[] = []
@@ -53,14 +53,14 @@ describe('nodes on real sockets', () => {
   it('detect a failure and accept a restart under the same name with a lower incarnation', async () => {
     const a = await startNode('a')
     const b = await startNode('b', { join: a.address })
-    await b.ready
+    await b.ready()
     b.setTags({ revision: '1' })
     b.setTags({ revision: '2' })
     await waitUntil('tags arrive', () => a.member('b')?.tags['revision'] === '2')
     await b.close()
     await waitUntil('b is marked failed', () => statuses(a)['b'] === 'failed')
     const restarted = await startNode('b', { join: a.address, bind: b.address })
-    await restarted.ready
+    await restarted.ready()
     await waitUntil('b is back', () => statuses(a)['b'] === 'alive')
     expect(restarted.incarnation).toBeGreaterThan(1)
   })
@@ -68,7 +68,7 @@ describe('nodes on real sockets', () => {
   it('accept a name from a new address once its previous holder has failed', async () => {
     const a = await startNode('a')
     const b = await startNode('b', { join: a.address })
-    await b.ready
+    await b.ready()
     await b.close()
     const moved = await startNode('b', { join: a.address })
     expect(moved.address).not.toBe(b.address)
@@ -94,7 +94,7 @@ describe('nodes on real sockets', () => {
       expect.arrayContaining(['ERR_WRONG_KEY', 'ERR_FOREIGN_LABEL']),
     )
     const d = await startNode('d', { key: [KEY, OTHER_KEY], label: 'prod', join: a.address })
-    await d.ready
+    await d.ready()
     expect(statuses(a)).toEqual({ a: 'alive', d: 'alive' })
   })
 
@@ -120,7 +120,7 @@ describe('nodes on real sockets', () => {
   it('work over IPv6', async () => {
     const a = await startNode('a', { bind: '[::1]:0' })
     const b = await startNode('b', { bind: '[::1]:0', join: a.address })
-    await b.ready
+    await b.ready()
     await waitUntil('both nodes list two members', () => a.members().length === 2)
     expect(a.member('b')?.host).toBe('::1')
   })
@@ -128,7 +128,7 @@ describe('nodes on real sockets', () => {
   it('disable Serf features in the memberlist dialect', async () => {
     const a = await startNode('a', { dialect: 'memberlist' })
     const b = await startNode('b', { dialect: 'memberlist', join: a.address })
-    await b.ready
+    await b.ready()
     expect(() => a.sendEvent('x')).toThrow(expect.objectContaining({ code: 'ERR_UNSUPPORTED' }))
     expect(a.member('b')?.versions).toEqual([1, 5, 2, 0, 0, 0])
     await b.leave()
@@ -196,7 +196,7 @@ describe('the node API', () => {
     })()
     {
       const b = await startNode('b', { join: a.address })
-      await b.ready
+      await b.ready()
       await b[Symbol.asyncDispose]()
       expect(b.isClosed).toBe(true)
     }
@@ -215,12 +215,12 @@ describe('the node API', () => {
     await expect(createNode({ signal: abort.signal })).rejects.toMatchObject({ code: 'ERR_ABORTED' })
   })
 
-  it('resolves ready when it is closed', async () => {
+  it('rejects ready() when it is closed', async () => {
     const a = await startNode('a', { join: '127.0.0.1:1' })
-    const waiting = a.ready.then(() => a.isClosed)
+    const waiting = a.ready().catch((error: unknown) => error)
     expect(await Promise.race([waiting, sleep(50)])).toBeUndefined()
     await a.close()
-    expect(await waiting).toBe(true)
+    expect(await waiting).toMatchObject({ code: 'ERR_CLOSED' })
   })
 
   it('rejects when aborted while binding, and removes its abort listener on close', async () => {

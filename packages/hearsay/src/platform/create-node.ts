@@ -19,7 +19,7 @@ import { SocketHost } from './socket-host.ts'
  *
  * The node detects failures with SWIM (Das et al., 2002) and Lifeguard (Dadgar et al., 2018), and is wire-compatible
  * with HashiCorp's memberlist and Serf. Resolves once the sockets are bound. Seeds are joined in the background; `await
- * node.ready` waits until the node is in a cluster. If the node cannot join, and has neither a `logger` nor a `warning`
+ * node.ready()` waits until the node is in a cluster. If the node cannot join, and has neither a `logger` nor a `warning`
  * listener, it prints the reason with `process.emitWarning()`.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS`, `ERR_BAD_KEY`, `ERR_BAD_CERTIFICATE` or
@@ -30,7 +30,7 @@ import { SocketHost } from './socket-host.ts'
  * @example
  * const a = await createNode({ name: 'a', bind: '127.0.0.1:7946' })
  * const b = await createNode({ name: 'b', bind: '127.0.0.1:7947', join: a.address })
- * await b.ready
+ * await b.ready()
  * console.log(b.members().map((member) => member.name)) // ['a', 'b']
  */
 export function createNode<const P extends readonly AnyPlugin[] = []>(

@@ -52,7 +52,7 @@ describe('an exception', () => {
     const options = { bind: '127.0.0.1:0', plugins: [rawMessages()], serf: { leavePropagateMs: 1 } } as const
     await using a = await createNode({ ...options, name: 'a' })
     await using b = await createNode({ ...options, join: a.address })
-    await b.ready
+    await b.ready()
     a.raw.onMessage = fail
     for (const id of [1, 2]) b.raw.send('a', { id })
     await waitUntil('both messages arrive', () => a.raw.received.length === 2)

@@ -108,7 +108,7 @@ describe('recorded traffic', () => {
     }
     await waitUntil('the oldest are closed', () => sockets.filter(({ closed }) => !closed).length <= 256)
     const c = await start('c', { join: a.address })
-    await c.ready
+    await c.ready()
     for (let id = 0; id < 10; id++) c.raw.send('a', { id, body: new Uint8Array(5000) })
     await waitUntil('the messages of the new member arrive', () => a.raw.received.length === 12)
     expect(a.stats().connections).toBe(2)

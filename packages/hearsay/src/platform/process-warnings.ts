@@ -22,7 +22,7 @@ export function processWarnings(): Plugin {
         if (event.type === 'warning') report(event.warning)
       })
       // A node that has started the cluster needs no seed.
-      context.hook('start', () => void node.ready.then(() => unreported.delete('ERR_NO_SEED')))
+      context.hook('start', () => void context.joined.then(() => unreported.delete('ERR_NO_SEED')))
       return {}
     },
   }

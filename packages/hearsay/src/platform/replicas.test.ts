@@ -42,7 +42,7 @@ describe('replicas with the same options', () => {
   it('have distinct names on free ports', async () => {
     const first = await start({ bind: '127.0.0.1:0' })
     const second = await start({ bind: '127.0.0.1:0', join: first.address })
-    await second.ready
+    await second.ready()
     expect(aliveCount(second)).toBe(2)
   })
 
@@ -70,7 +70,7 @@ describe('replicas with the same options', () => {
       portCount: 3,
       join: `127.0.0.1:${ports[0]}`,
     })
-    await node.ready
+    await node.ready()
     expect(node.member(running.name)?.status).toBe('alive')
   })
 

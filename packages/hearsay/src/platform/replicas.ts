@@ -64,7 +64,7 @@ function portSearch(seeds: readonly HostPort[], portCount: number): Plugin {
         if (!isOver()) host.schedule(SEARCH.pauseMs, () => void search())
       }
       context.hook('start', () => {
-        void node.ready.then(() => (isReady = true))
+        void context.joined.then(() => (isReady = true))
         void node.seedsTried.then(() => host.defer(() => void search()))
       })
       return {}
@@ -85,7 +85,7 @@ function firstPortWatcher(firstAddress: string): Plugin {
         if (!isMember) await node.join(firstAddress, { replay: true })
         host.schedule(FIRST_PORT_CHECK_MS, () => void check())
       }
-      context.hook('start', () => void node.ready.then(check))
+      context.hook('start', () => void context.joined.then(check))
       context.hook('leave', () => {
         isLeaving = true
       })

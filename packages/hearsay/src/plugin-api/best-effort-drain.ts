@@ -24,7 +24,7 @@ export class BestEffortDrain {
     const onReady = (): void => {
       if (this.#hasSentEarly) this.#sentAt = context.host.now()
     }
-    context.hook('start', () => void context.node.ready.then(onReady))
+    context.hook('start', () => void context.joined.then(onReady))
   }
 
   /**

@@ -1,8 +1,17 @@
-import { badOption, errorMessage, HearsayError, isUint8Array, type Rule } from 'hearsay-common'
+import {
+  badOption,
+  checkValue,
+  choices,
+  errorMessage,
+  HearsayError,
+  isUint8Array,
+  type Rule,
+  withMethods,
+} from 'hearsay-common'
 import { decodeStructured, encodeStructured } from './structured-codec.ts'
 
 /**
- * Converts the values of a topic or a store to and from bytes.
+ * Converts values to and from bytes.
  *
  * @example
  * const dates: Codec<Date> = {
@@ -23,8 +32,47 @@ export interface Codec<T> {
  */
 export type CodecName = 'bytes' | 'text' | 'json' | 'structured'
 
+/**
+ * A schema of zod, valibot, ArkType or any other library that implements [Standard Schema](https://standardschema.dev).
+ *
+ * As a codec, it carries values as JSON and validates each one that arrives. The sender first checks that the receivers
+ * will accept the value. The schema must be synchronous, because reads are.
+ */
+export interface StandardSchema<T = unknown> {
+  readonly '~standard': {
+    readonly version: 1
+    validate(value: unknown): SchemaResult<T> | Promise<SchemaResult<T>>
+  }
+}
+
+type SchemaResult<T> =
+  | { readonly value: T; readonly issues?: undefined }
+  | { readonly issues: readonly { readonly message: string; readonly path?: readonly unknown[] | undefined }[] }
+
+/** A codec for values of the type `T`. With `'json'` and `'structured'`, that type is not checked at run time. */
+export type TypedCodec<T> = 'json' | 'structured' | Codec<T> | StandardSchema<T>
+
+/** The values of every `codec` option: the name of a built-in codec, your own {@link Codec}, or a {@link StandardSchema}. */
+export type CodecOption<T = unknown> = CodecName | Codec<T> | StandardSchema<T>
+
+/** The type of the values that a codec returns. */
+export type Decoded<C> = C extends 'bytes'
+  ? Uint8Array
+  : C extends 'text'
+    ? string
+    : C extends StandardSchema<infer T> | Codec<infer T>
+      ? T
+      : unknown
+
+/** The type of the values that can be sent as a `T`. The `'bytes'` codec also takes a string, and sends it as UTF-8. */
+export type Encodable<T> = [T] extends [Uint8Array] ? T | string : T
+
 /** The rule for a `codec` option, whose details {@link resolveCodec} checks. */
 export const CODEC: Rule = ['string', 'object', 'function']
+
+/** A schema's messages can quote the value, which comes from the network. */
+const MAX_ISSUES_LENGTH = 500
+const MAX_LISTED_ISSUES = 3
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
@@ -68,11 +116,59 @@ const CODECS: Readonly<Record<CodecName, Codec<unknown>>> = {
  * Returns the codec that an option names.
  * @throws {HearsayError} `ERR_BAD_OPTION`.
  */
-export function resolveCodec(codec: CodecName | Codec<unknown> = 'bytes'): Codec<unknown> {
+export function resolveCodec(codec: CodecOption = 'bytes'): Codec<unknown> {
   if (typeof codec === 'string' && Object.hasOwn(CODECS, codec)) return CODECS[codec]
-  if (['encode', 'decode'].every((method) => typeof Reflect.get(Object(codec), method) === 'function'))
-    return codec as Codec<unknown>
-  throw badOption(`codec must be one of ${Object.keys(CODECS).join(', ')}, or an object with encode() and decode()`)
+  // A schema comes first, because zod's also have encode() and decode().
+  if (isSchema(codec)) return new SchemaCodec(codec)
+  const custom = withMethods('a Standard Schema or an object with encode() and decode()', 'encode', 'decode')
+  return checkValue('codec', codec, [choices(...Object.keys(CODECS)), custom]) as Codec<unknown>
+}
+
+/** Returns whether a value is a {@link StandardSchema}. */
+export function isSchema(codec: unknown): codec is StandardSchema {
+  return typeof (codec as Partial<StandardSchema> | null)?.['~standard']?.validate === 'function'
+}
+
+/** Carries values as JSON, and `undefined` as no bytes. Its `decode()` returns the output of a schema. */
+export class SchemaCodec implements Codec<unknown> {
+  readonly #schema: StandardSchema['~standard']
+
+  constructor(schema: StandardSchema) {
+    if (Reflect.get(schema, 'async') === true) throw asynchronousSchema()
+    this.#schema = schema['~standard']
+  }
+
+  encode(value: unknown): string {
+    const text = value === undefined ? '' : (CODECS.json.encode(value) as string)
+    this.#parse(text) // what the receivers will see, which is not the value itself if that has a `Date`
+    return text
+  }
+
+  decode(payload: Uint8Array): unknown {
+    return this.#parse(decodeText(payload))
+  }
+
+  #parse(text: string): unknown {
+    const result = this.#schema.validate(text === '' ? undefined : JSON.parse(text))
+    if ('then' in result) {
+      result.catch(() => {})
+      throw asynchronousSchema()
+    }
+    if (result.issues === undefined) return result.value
+    const problems = result.issues.slice(0, MAX_LISTED_ISSUES).map(({ path = [], message }) => {
+      const keys = path.map((step) => String(typeof step === 'object' ? Reflect.get(step ?? {}, 'key') : step))
+      return keys.length === 0 ? message : `${keys.join('.')}: ${message}`
+    })
+    const summary = problems.join('; ').slice(0, MAX_ISSUES_LENGTH)
+    throw new Error(`it does not match the schema: ${summary}`, { cause: result.issues })
+  }
+}
+
+function asynchronousSchema(): HearsayError {
+  return badOption(
+    "the schema is asynchronous: use a synchronous one, and do further checks in a topic's validate option or in your handler",
+    'codec',
+  )
 }
 
 /**
@@ -95,4 +191,18 @@ export function encodeValue(codec: Codec<unknown>, value: unknown): Uint8Array {
 function encodeText(text: string): Uint8Array {
   if (3 * text.length > scratch.length) return encoder.encode(text) // a UTF-16 code unit takes at most 3 bytes
   return scratch.subarray(0, encoder.encodeInto(text, scratch).written)
+}
+
+/**
+ * Decodes a payload from another member.
+ * @param what - Names the payload in the error, such as `the response`.
+ * @throws {HearsayError} `ERR_UNDECODABLE`
+ */
+export function decodeValue<T>(codec: Codec<T>, payload: Uint8Array, what: string): T {
+  try {
+    return codec.decode(payload)
+  } catch (cause) {
+    const message = `cannot decode ${what} (${errorMessage(cause)}): use the same codec on all members`
+    throw new HearsayError('ERR_UNDECODABLE', message, { cause })
+  }
 }

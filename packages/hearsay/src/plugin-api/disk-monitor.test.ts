@@ -9,7 +9,7 @@ async function startPair(options: object = {}) {
   const net = dataNetwork({ seed: 1 })
   const a = (await net.createNode({ name: 'a', ...options })).on('warning', () => {})
   const b = (await net.createNode({ name: 'b', join: 'a', ...options })).on('warning', () => {})
-  await net.settle(b.ready)
+  await net.settle(b.ready())
   return { net, a, b }
 }
 

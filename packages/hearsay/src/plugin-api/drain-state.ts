@@ -1,4 +1,5 @@
 import { HearsayError } from 'hearsay-common'
+import { Waiters } from 'hearsay-common/io'
 import type { Drain } from '../node/leave.ts'
 import type { Context } from './context.ts'
 
@@ -7,19 +8,21 @@ const POLL_MS = 10
 /** Registers a feature's `drain` hook, and tracks what most of them need: whether the node has joined or is leaving. */
 export class DrainState {
   readonly #context: Context
+  readonly #waiters: Waiters
   #isReady = false
   #signal: AbortSignal | undefined
 
   constructor(context: Context, onDrain: (drain: Drain) => Promise<void>) {
     this.#context = context
-    context.hook('start', () => void context.node.ready.then(() => (this.#isReady = true)))
+    this.#waiters = new Waiters(context.host, { pollMs: POLL_MS })
+    context.hook('start', () => void context.joined.then(() => (this.#isReady = true)))
     context.hook('drain', (drain) => {
       this.#signal = drain.signal
       return onDrain(drain)
     })
   }
 
-  /** Whether `node.ready` has resolved. */
+  /** Whether the node has joined its cluster. */
   get isReady(): boolean {
     return this.#isReady
   }
@@ -44,19 +47,9 @@ export class DrainState {
   }
 
   /** During the drain: resolves when a condition holds, or the time is up. */
-  until(isMet: () => boolean): Promise<void> {
-    const signal = this.#signal as AbortSignal
-    return new Promise((resolve) => {
-      let cancel = (): void => {}
-      const check = (): void => {
-        cancel()
-        if (signal.aborted || isMet()) {
-          signal.removeEventListener('abort', check)
-          resolve()
-        } else cancel = this.#context.host.schedule(POLL_MS, check)
-      }
-      signal.addEventListener('abort', check)
-      check()
+  async until(isMet: () => boolean): Promise<void> {
+    await this.#waiters.wait(isMet, { signal: this.#signal }).catch((error: unknown) => {
+      if (this.#signal?.aborted !== true) throw error
     })
   }
 }

@@ -1,9 +1,7 @@
-import { checkOptions, escapeForTerminal, HearsayError, WAIT_RULES } from 'hearsay-common'
+import { escapeForTerminal } from 'hearsay-common'
+import type { ReadyCheck } from 'hearsay-common/io'
 import type { Finding } from '../transport/ports.ts'
 import type { Context } from './context.ts'
-import type { PendingOperations } from './pending-operations.ts'
-
-const DEFAULT_TIMEOUT_MS = 60_000
 
 /** A replica whose readiness can be awaited. */
 export interface Syncing {
@@ -17,33 +15,29 @@ export interface Syncing {
   catchUp(): Promise<void>
 }
 
-/** Implements `ready()` of replicated state. @throws {HearsayError} `ERR_TIMEOUT`, `ERR_ABORTED`, or as `catchUp()`. */
-export async function awaitReady(
-  { host, node }: Pick<Context, 'host'> & { readonly node: Pick<Context['node'], 'ready'> },
-  replica: Syncing,
-  pending: PendingOperations,
-  options: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal | undefined },
-): Promise<void> {
-  const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = checkOptions(options, WAIT_RULES)
-  let cancel = (): void => {}
-  let cause = 'the node has not joined its cluster. Check its seeds'
-  const sync = (resolve: () => void, reject: (error: unknown) => void): void => {
-    const arm = (progress: number | undefined): void => {
-      cancel = host.schedule(timeoutMs, () => {
-        const [finding] = missingFindings(replica)
-        if (!finding && options.timeoutMs === undefined && replica.progress !== progress) return arm(replica.progress)
-        const reason = finding ? `${finding.message}. ${finding.advice}` : cause
-        reject(new HearsayError('ERR_TIMEOUT', `${replica.subject} was not ready within ${timeoutMs} ms: ${reason}`))
-      })
-    }
-    arm(replica.progress)
-    const onJoined = (): Promise<void> => {
+/** Describes a `ready()` that waits for a node which has not joined. */
+export const NOT_JOINED = 'the node has not joined its cluster. Check its seeds'
+
+/** Returns what `ready()` of replicated state waits for. */
+export function replicaCheck(context: Pick<Context, 'joined'>, replica: Syncing): ReadyCheck {
+  let { progress } = replica
+  let cause = NOT_JOINED
+  return {
+    async catchUp() {
+      await context.joined
       cause = 'a member has not answered, or has not sent its state. Check the connections between the members'
-      return replica.catchUp()
-    }
-    node.ready.then(onJoined).then(resolve, reject)
+      await replica.catchUp()
+    },
+    describeWait() {
+      const [finding] = missingFindings(replica)
+      return finding ? `${finding.message}. ${finding.advice}` : cause
+    },
+    isProgressing() {
+      const previous = progress
+      progress = replica.progress
+      return replica.missing.length === 0 && progress !== previous
+    },
   }
-  await pending.run(() => new Promise<void>(sync), signal).finally(() => cancel())
 }
 
 /** Describes a replica that waits for missing members, if it does. */

@@ -1,72 +1,50 @@
-import { checkOptions, HearsayError, SIGNAL } from 'hearsay-common'
+import { checkOptions, HearsayError, WAIT_RULES } from 'hearsay-common'
+import { Waiters, type WaitOptions, withWaitLimits } from 'hearsay-common/io'
 import type { Env, PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import { WrappedEnv } from '../core/wrapped-env.ts'
 import type { Context } from './context.ts'
 
-/** Options for a call that may wait for capacity. */
-export interface SendOptions {
-  /** Ends the wait when aborted. Nothing is sent if it is already aborted. */
-  readonly signal?: AbortSignal
-}
-
 /** Makes publishers take turns, in order, while a protocol has no capacity for another message. */
 export class PublishQueue {
   readonly #context: Context
-  readonly #pollMs: number
   readonly #timeoutMs: number
-  /** Each function tries to settle its call, and returns whether it has. */
-  readonly #waiting = new Set<() => boolean>()
+  readonly #waiters: Waiters
   #progressAt = 0
-  #isPolling = false
 
   /** @param timeoutMs - The waiting calls fail if none of them has had its turn for this long. */
   constructor(context: Context, pollMs: number, timeoutMs: number) {
     this.#context = context
-    this.#pollMs = pollMs
     this.#timeoutMs = timeoutMs
-    context.hook('close', () => this.#advance())
+    this.#waiters = new Waiters(context.host, { pollMs, isFifo: true })
+    context.hook('close', () => this.#waiters.notify())
   }
 
-  /** @throws {HearsayError} `ERR_ABORTED`, `ERR_BUSY` or `ERR_CLOSED`. */
-  run<T>(hasRoom: () => boolean, send: () => T, options: SendOptions): Promise<T> {
-    const { signal } = checkOptions(options, { signal: SIGNAL })
+  /**
+   * Waits for its turn, sends, and then waits for room in the protocol's send queues.
+   * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_ABORTED`, `ERR_TIMEOUT`, `ERR_BUSY` or `ERR_CLOSED`: nothing was sent.
+   */
+  async publish<T>(
+    protocol: { drained(options: Pick<WaitOptions, 'signal'>): Promise<void> },
+    hasRoom: () => boolean,
+    send: () => T,
+    options: WaitOptions,
+  ): Promise<T> {
     const { host } = this.#context
-    return new Promise((resolve, reject) => {
-      const attempt = (): boolean => {
-        try {
-          assertCanSend(this.#context, signal)
-          if (hasRoom()) {
-            this.#progressAt = host.now()
-            resolve(send())
-          } else if (host.now() - this.#progressAt < this.#timeoutMs) return false
-          else throw new HearsayError('ERR_BUSY', `no capacity for ${this.#timeoutMs} ms: publish less, or use a topic`)
-        } catch (error) {
-          reject(error)
-        }
-        signal?.removeEventListener('abort', onAbort)
-        this.#waiting.delete(attempt)
-        return true
+    const attempt = (): [T] | undefined => {
+      this.#context.assertOpen()
+      if (hasRoom()) {
+        this.#progressAt = host.now()
+        return [send()]
       }
-      const onAbort = (): void => void attempt()
-      if (this.#waiting.size === 0) this.#progressAt = host.now()
-      if ((this.#waiting.size === 0 || signal?.aborted === true) && attempt()) return
-      signal?.addEventListener('abort', onAbort)
-      this.#waiting.add(attempt)
-      this.#poll()
-    })
-  }
-
-  #advance(): void {
-    for (const attempt of this.#waiting) if (!attempt()) return this.#poll()
-  }
-
-  #poll(): void {
-    if (this.#isPolling) return
-    this.#isPolling = true
-    this.#context.host.schedule(this.#pollMs, () => {
-      this.#isPolling = false
-      this.#advance()
+      if (host.now() - this.#progressAt < this.#timeoutMs) return undefined
+      throw new HearsayError('ERR_BUSY', `no capacity for ${this.#timeoutMs} ms: publish less, or use a topic`)
+    }
+    if (this.#waiters.size === 0) this.#progressAt = host.now()
+    return withWaitLimits(host, 'publish()', checkOptions(options, WAIT_RULES), async (signal) => {
+      const [sent] = (await this.#waiters.wait(attempt, { signal })) as [T]
+      await protocol.drained({ signal })
+      return sent
     })
   }
 }

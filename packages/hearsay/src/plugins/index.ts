@@ -57,7 +57,6 @@ export {
   type ServiceReplica,
   type WanNode,
 } from '../features/federation/index.ts'
-export type { SendOptions } from '../plugin-api/sending.ts'
 export {
   ring,
   type BalanceOptions,

@@ -32,7 +32,7 @@ export interface PortableNodeOptions<P extends readonly AnyPlugin[] = readonly A
  * @example
  * await using node = await createNode({ name: 'web-1', join: '127.0.0.1:7946', bind: '127.0.0.1:0' })
  * node.on('join', (member) => console.log(`${member.name} joined`))
- * await node.ready
+ * await node.ready()
  */
 export type HearsayNode<P extends readonly AnyPlugin[] = []> = P extends readonly []
   ? NodeWith<DefaultPlugin>

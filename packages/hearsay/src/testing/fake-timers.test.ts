@@ -23,7 +23,7 @@ async function runScenario({ virtualNetwork }: typeof testing): Promise<unknown[
   const net = virtualNetwork({ seed: 5, loss: 0.05, plugins: [store()] })
   const a = await net.createNode({ name: 'a' })
   const b = await net.createNode({ name: 'b', join: 'a' })
-  await net.settle(b.ready)
+  await net.settle(b.ready())
   const orders = b.topic('orders')
   await net.settle(orders.ready())
   const next = orders.messages().next()

@@ -17,7 +17,7 @@ async function pair(net: DataNetwork, options: VirtualNodeOptions = {}): Promise
   net.onNode((node) => node.handle('echo', (payload) => payload))
   const a = await net.createNode({ name: 'a', ...options, plugins: [exposeHost] })
   const b = await net.createNode({ name: 'b', join: 'a', ...options, plugins: [exposeHost] })
-  await net.settle(b.ready)
+  await net.settle(b.ready())
   await net.advance(3000)
   return [a, b]
 }

@@ -10,7 +10,7 @@ it.each([40, (from: string) => (from === 'eu' ? 30 : 50)])(
     for (const region of ['eu', 'us', undefined]) {
       const peer = await net.createNode({ join: 'a', region })
       peer.handle('echo', () => '')
-      await net.settle(peer.ready)
+      await net.settle(peer.ready())
       await net.settle(a.request(peer.name, 'echo', '')) // opens the connection
       net.heal()
       const startedAt = net.now

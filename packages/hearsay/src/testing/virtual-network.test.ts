@@ -187,7 +187,7 @@ describe('VirtualNetwork', () => {
     await net.advance(5000)
     expect(b.members()).toHaveLength(1)
     net.disk(b).writeFile('/seeds', `# the first node\n${a.address}\n`)
-    await net.settle(b.ready)
+    await net.settle(b.ready())
     expect(b.members()).toHaveLength(2)
   })
 

@@ -131,7 +131,7 @@ export function virtualNetwork<const P extends readonly AnyPlugin[] = []>(
  * const net = virtualNetwork()
  * const a = await net.createNode({ name: 'a' })
  * const b = await net.createNode({ name: 'b', join: 'a' })
- * await net.settle(b.ready)
+ * await net.settle(b.ready())
  * net.partition([a], [b])
  * await net.until(() => a.member('b')?.status === 'failed')
  */

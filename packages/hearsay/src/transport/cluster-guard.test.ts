@@ -107,7 +107,7 @@ describe('a node in a datacenter', () => {
   it('starts its cluster although one of its seeds is in another datacenter', async () => {
     const { net } = await start()
     const first = await net.createNode({ name: 'first', join: ['first', 'prod-1'], ...inside('test') })
-    await net.settle(first.ready)
+    await net.settle(first.ready())
     expect(names(first)).toEqual(['first'])
   })
 

@@ -139,7 +139,7 @@ class Jobs {
         ? await net.createNode(options)
         : await net.replace(previous, { ...options, keepAddress: true })
     void (async () => {
-      await node.ready
+      await node.ready()
       const topic = node.topic(TOPIC).on('message', () => {})
       await net.sleep(500)
       await topic.publish(name)

@@ -7,7 +7,7 @@ exports.exercise = async function exercise({ createNode, LwwMap }, { virtualNetw
   const a = await createNode({ name: 'a', bind: '127.0.0.1:0', plugins: [crdt()] })
   const b = await createNode({ name: 'b', bind: '127.0.0.1:0', join: a.address, plugins: [crdt()] })
   try {
-    await b.ready
+    await b.ready()
     const [publisher, subscriber] = [a.topic('orders'), b.topic('orders')]
     await Promise.all([publisher.ready(), subscriber.ready()])
     const received = once(subscriber, 'message')

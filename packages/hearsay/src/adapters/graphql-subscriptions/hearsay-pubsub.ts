@@ -4,7 +4,7 @@ import { badOption, checkOptions, checkString, choices, HearsayError, isUint8Arr
 import { safely } from 'hearsay-common/io'
 import type { TopicsApi, Topic, TopicGap, TopicMessage } from '../../features/topics/index.ts'
 import { checkNode } from '../../plugin-api/check-node.ts'
-import { type Codec, CODEC, type CodecName, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
+import { type Codec, CODEC, type CodecOption, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
 import { decodeStructured, encodeStructured } from '../../plugin-api/structured-codec.ts'
 import { TriggerIterator } from './trigger-iterator.ts'
 
@@ -13,7 +13,7 @@ export interface HearsayPubSubOptions {
   /** The topic that carries all triggers of this engine. Default: `'graphql-subscriptions'`. */
   readonly topic?: string | undefined
   /** Encodes payloads. Default: `'structured'`, which keeps `Date`s and rejects class instances. */
-  readonly codec?: CodecName | Codec<unknown> | undefined
+  readonly codec?: CodecOption<unknown> | undefined
   /** The maximum number of unread payloads per iterator. Default: 1024. */
   readonly limit?: number | undefined
   /**

@@ -60,6 +60,7 @@ export class Channel {
   readonly #calls = new Map<number, Call>()
   readonly #responses = new Map<string, Response>()
   #stop: (() => void) | undefined
+  readonly #joined: Promise<void>
   #hasJoined = false
   #lastId = 0
   #flushedAt = -Infinity
@@ -70,7 +71,8 @@ export class Channel {
     this.#name = `_hearsay_socket.io/${key}`
     this.#publisher = node.topic(this.#name)
     this.#servers = new Servers(node, this.#name)
-    void node.ready.then(() => (this.#hasJoined = true))
+    this.#joined = node.ready({ timeoutMs: Infinity }).catch(() => {})
+    void this.#joined.then(() => (this.#hasJoined = true))
   }
 
   add(nsp: string, receiver: Receiver, replaces: unknown): void {
@@ -139,7 +141,7 @@ export class Channel {
       this.#calls.set(info.id, call)
       this.#publisher.publish(payload).then(() => this.#review(call), settle)
       if (this.#hasJoined) this.#expect(call, info, false)
-      else void this.#node.ready.then(() => this.#expect(call, info, true))
+      else void this.#joined.then(() => this.#expect(call, info, true))
     })
   }
 
@@ -174,7 +176,7 @@ export class Channel {
     if (this.#stop !== undefined) return
     const [node, controller] = [this.#node, new AbortController()]
     const { signal } = controller
-    const removeHandler = node.handle(this.#name, (payload, { from }) => this.#onResponse(from, payload))
+    node.handle(this.#name, (payload, { from }) => this.#onResponse(from, payload), { signal })
     node
       .topic(this.#name, { includeOwn: false, signal })
       .on('message', (message) => this.#onMessage(message))
@@ -183,7 +185,6 @@ export class Channel {
     this.#announce('open')
     this.#stop = () => {
       this.#announce('close')
-      removeHandler()
       controller.abort()
       this.#servers.forget('all')
     }

@@ -1,3 +1,6 @@
+import { Handle, type HandleEvents } from '../../plugin-api/handle.ts'
+import type { Context } from '../../plugin-api/context.ts'
+import type { ReadyCheck } from 'hearsay-common/io'
 import type { Aggregate } from './protocol/aggregates.ts'
 import type { QuantitySource } from './protocol/aggregation.ts'
 import { Iterators } from '../../plugin-api/iterators.ts'
@@ -14,11 +17,18 @@ export interface GaugeOptions {
   readonly signal?: AbortSignal
 }
 
+/** The events of a gauge. */
+export interface GaugeEvents extends HandleEvents {
+  /** A round has completed, with this result. */
+  change: [result: Aggregate]
+}
+
 /** The node operations that a gauge depends on. */
 export interface GaugeHost {
   set(gauge: Gauge, source: QuantitySource): void
   latest(gauge: Gauge): Aggregate | undefined
   ownGroup(by: GroupBy): string | undefined
+  readyCheck(gauge: Gauge): ReadyCheck
   closeGauge(gauge: Gauge): void
 }
 
@@ -26,28 +36,25 @@ export interface GaugeHost {
  * A numeric value that each node sets locally, such as its load, and that is aggregated across the cluster or a group
  * every 30 seconds. Create one with `node.aggregate()`.
  *
+ * `ready()` resolves when a round has completed, and by default waits for three. Closing the last gauge with a name
+ * withdraws this node's value.
+ *
  * @example
  * const load = node.aggregate('load')
  * load.set(0.7)
  * for await (const { mean } of load) console.log(mean.value)
  */
-export class Gauge implements AsyncIterable<Aggregate>, Disposable {
-  readonly name: string
+export class Gauge extends Handle<GaugeEvents> implements AsyncIterable<Aggregate> {
   /** The `by` option. Undefined for a cluster-wide gauge. */
   readonly by: GroupBy | undefined
   readonly #host: GaugeHost
-  readonly #signal: AbortSignal | undefined
   readonly #iterators = new Iterators<Aggregate>()
-  readonly #close = (): void => this.close()
-  #isClosed = false
 
   /** @internal Use `node.aggregate()`. */
-  constructor(host: GaugeHost, name: string, { by, signal }: GaugeOptions) {
+  constructor(context: Context, host: GaugeHost, name: string, { by, signal }: GaugeOptions) {
+    super(context, 'gauge', name, signal)
     this.#host = host
-    this.name = name
     this.by = by
-    this.#signal = signal
-    signal?.addEventListener('abort', this.#close, { once: true })
   }
 
   /**
@@ -56,11 +63,6 @@ export class Gauge implements AsyncIterable<Aggregate>, Disposable {
    */
   get group(): string | undefined {
     return this.by && this.#host.ownGroup(this.by)
-  }
-
-  /** Whether the gauge has been closed. */
-  get isClosed(): boolean {
-    return this.#isClosed
   }
 
   /**
@@ -76,6 +78,7 @@ export class Gauge implements AsyncIterable<Aggregate>, Disposable {
    * node.aggregate('heap').set(() => process.memoryUsage().heapUsed)
    */
   set(value: number | (() => number | undefined)): void {
+    this.assertOpen()
     this.#host.set(this, value)
   }
 
@@ -92,27 +95,19 @@ export class Gauge implements AsyncIterable<Aggregate>, Disposable {
     return this.#iterators.open({ limit: 1 })
   }
 
-  /**
-   * Closes the gauge. Closing the last gauge with this name withdraws this node's value.
-   *
-   * @example
-   * gauge.close()
-   */
-  close(): void {
-    if (this.#isClosed) return
-    this.#isClosed = true
-    this.#signal?.removeEventListener('abort', this.#close)
+  protected override readyCheck(): ReadyCheck {
+    return this.#host.readyCheck(this)
+  }
+
+  protected override release(): [] {
     this.#iterators.end()
     this.#host.closeGauge(this)
+    return []
   }
 
-  /** Calls {@link close} at the end of a `using` block. */
-  [Symbol.dispose](): void {
-    this.close()
-  }
-
-  /** @internal Delivers a new result to the iterators. */
-  emit(result: Aggregate): void {
+  /** @internal Delivers a new result to the iterators and listeners. */
+  deliver(result: Aggregate): void {
     this.#iterators.push(result)
+    this.dispatch('change', result)
   }
 }

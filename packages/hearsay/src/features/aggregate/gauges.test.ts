@@ -145,7 +145,7 @@ describe('Gauge', () => {
     expect(() => node.aggregate('x', { signal: AbortSignal.abort() })).toThrow('aborted')
     for (let i = 1; i < 64; i++) node.aggregate(`q${i}`)
     expect(() => node.aggregate('one more')).toThrow('more than 64')
-    load[Symbol.dispose]()
+    await load[Symbol.asyncDispose]()
     node.aggregate('one more')
     await node.close()
     expect(() => node.aggregate('load')).toThrow('closed')

@@ -1,8 +1,10 @@
-import { badOption, checkName, checkOptions, HearsayError, type NodeWarning, SIGNAL } from 'hearsay-common'
+import { badOption, HearsayError, type NodeWarning, SIGNAL } from 'hearsay-common'
+import { type ReadyCheck, Waiters } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { guarded, memberOf } from '../../plugin-api/context.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'
+import { checkOpening, handleContext } from '../../plugin-api/handle.ts'
 import { Gauge, type GaugeHost, type GaugeOptions } from './gauge.ts'
 import { checkGroupBy, type GroupAttributes, groupName } from './group-by.ts'
 import type { Aggregate } from './protocol/aggregates.ts'
@@ -39,9 +41,13 @@ export class Gauges implements GaugeHost {
   readonly #context: PluginContext
   readonly #layer: GroupedAggregation
   readonly #open = new Map<string, Set<Gauge>>()
+  readonly #rounds: Waiters
+  readonly #roundMs: number
 
   constructor(context: PluginContext, timing: Record<keyof AggregationSettings, number>) {
     this.#context = context
+    this.#rounds = new Waiters(context.host)
+    this.#roundMs = timing.periodMs * timing.cycles
     const options = { ...timing, maxQuantities: MAX_GAUGES }
     const { self, serf } = context.membership
     const groupOf = (peer: PeerId, by: string): string | undefined => {
@@ -59,9 +65,10 @@ export class Gauges implements GaugeHost {
       return state.until(() => !this.#layer.isExchanging)
     })
     mounted.on('aggregated', ({ aggregates, omitted, by }) => {
+      this.#rounds.notify()
       if (omitted.length > 0) context.warn(limitWarning(by, omitted))
       for (const [name, result] of aggregates.quantities)
-        for (const gauge of this.#open.get(keyOf(by, name)) ?? []) gauge.emit(result)
+        for (const gauge of this.#open.get(keyOf(by, name)) ?? []) gauge.deliver(result)
     })
     serf.on('update', ({ member }) => {
       if (member.peer === self) context.run(() => this.#layer.regroup())
@@ -70,26 +77,21 @@ export class Gauges implements GaugeHost {
 
   /** Implements `node.aggregate()`. */
   open(name: string, options: GaugeOptions): Gauge {
-    this.#context.assertOpen()
-    checkName('gauge', name)
-    checkOptions(options, { by: 'string', signal: SIGNAL })
-    const { by, signal } = options
+    checkOpening(this.#context, { kind: 'gauge', name }, options, { by: 'string', signal: SIGNAL })
+    const { by } = options
     if (by !== undefined) checkGroupBy(this.#attributes, by)
-    if (signal?.aborted === true)
-      throw new HearsayError('ERR_ABORTED', `cannot open gauge "${name}": the signal is already aborted`)
     if (!this.#open.has(keyOf(by, name))) this.#register(by, name)
-    const gauge = new Gauge(this, name, options)
+    const gauge = new Gauge(this.#context, this, name, options)
     this.#open.get(keyOf(by, name))?.add(gauge)
     return gauge
   }
 
-  set({ name, by, isClosed }: Gauge, source: QuantitySource): void {
-    if (isClosed) throw new HearsayError('ERR_CLOSED', `gauge "${name}" is closed`)
+  set({ name, by }: Gauge, source: QuantitySource): void {
     if (typeof source !== 'function' && !Number.isFinite(source))
       throw badOption(
         `gauge "${name}" must be set to a finite number or a function, got ${typeof source === 'number' ? source : typeof source}`,
       )
-    const context = this.#context
+    const context = handleContext(this.#context, 'gauge', name)
     const safe = typeof source === 'function' ? () => guarded(context, `gauge "${name}"`, undefined, source) : source
     context.run(() => this.#layer.set(by, name, safe))
   }
@@ -101,6 +103,19 @@ export class Gauges implements GaugeHost {
 
   latest({ name, by }: Gauge): Aggregate | undefined {
     return this.#layer.latest(by)?.quantities.get(name)
+  }
+
+  readyCheck({ by }: Gauge): ReadyCheck {
+    const { host } = this.#context
+    const deadline = host.now() + 3 * this.#roundMs
+    return {
+      catchUp: (signal) => this.#rounds.wait(() => this.#layer.latest(by), { signal }),
+      describeWait: () =>
+        by !== undefined && this.ownGroup(by) === undefined
+          ? `the node has no group by ${by}: set that tag`
+          : `no round has completed, which takes ${this.#roundMs} ms or more`,
+      isProgressing: () => host.now() < deadline,
+    }
   }
 
   ownGroup(by: string): string | undefined {
@@ -117,7 +132,7 @@ export class Gauges implements GaugeHost {
   }
 
   close(): void {
-    for (const open of [...this.#open.values()]) for (const gauge of [...open]) gauge.close()
+    for (const open of [...this.#open.values()]) for (const gauge of [...open]) void gauge.close()
   }
 
   get #attributes(): GroupAttributes {

@@ -126,7 +126,7 @@ describe('gauges by group', () => {
       await net.settle(node(i).leave())
       nodes[i] = await net.createNode({ aggregation, join: node((i + 1) % 4).address, tags: { rack: 'a' } })
       gauges[i] = open(node(i), 100)
-      await net.settle(node(i).ready)
+      await net.settle(node(i).ready())
     }
     await net.advance(2 * ROUND_MS)
     expect(sums(gauges.slice(0, 4))).toEqual([400, 400, 400, 400])

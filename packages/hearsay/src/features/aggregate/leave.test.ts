@@ -49,7 +49,7 @@ describe('aggregates and graceful leaves', () => {
           const node = await net.createNode({ join, clockOffsetMs: (i - 2) * 400 * DAY })
           node.aggregate('load').set(value)
           nodes[i] = node
-          await net.settle(node.ready)
+          await net.settle(node.ready())
         }
         net.jumpClock(nodes[0] as HearsayNode, -30 * DAY)
         await net.advance(60_000)

@@ -10,7 +10,7 @@ interface Member {
 
 async function join(net: DataNetwork, name: string, ...seeds: string[]): Promise<Member> {
   const node = await net.createNode({ name, dialect: 'alertmanager', join: seeds })
-  await net.settle(node.ready)
+  await net.settle(node.ready())
   return { node, state: node.alertmanager ?? fail('the node does not use the alertmanager dialect') }
 }
 

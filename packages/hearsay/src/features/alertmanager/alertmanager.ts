@@ -20,7 +20,7 @@ const LINGER_ROUNDS = 5
  *
  * @example
  * const node = await createNode({ dialect: 'alertmanager', bind: '127.0.0.1:9095', join: '127.0.0.1:9094' })
- * await node.ready
+ * await node.ready()
  * console.log(node.alertmanager?.silences())
  */
 export class Alertmanager {

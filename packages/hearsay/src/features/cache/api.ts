@@ -1,5 +1,5 @@
-import type { EventEmitter } from 'events'
-import type { Codec, CodecName } from '../../plugin-api/codec.ts'
+import type { CodecOption, Decoded } from '../../plugin-api/codec.ts'
+import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
 
 /** Options for the `cache` plugin. */
 export interface CachePluginOptions {
@@ -12,12 +12,16 @@ export interface CachePluginOptions {
 
 /** The method that the cache plugin adds to a node. */
 export interface CacheApi {
+  /** Opens a cache of strings or of bytes. */
+  cache<C extends 'text' | 'bytes'>(
+    name: string,
+    options: CacheOptions<Decoded<C>> & { readonly codec: C },
+  ): Cache<Decoded<C>>
   /**
    * Opens a cache. Each member keeps its own entries, and an invalidation reaches all members' caches of the same name.
    *
    * @param name - 1 to 90 bytes of UTF-8.
-   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option, or if this node already has the cache open;
-   *   `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY` if this node already has the cache open; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [cache()] })
    * const prices = node.cache<number>('prices', { ttlMs: 60_000 })
@@ -50,7 +54,9 @@ export interface CacheOptions<T = unknown> {
   /** How long to wait for another member's load before calling the loader, in milliseconds. Default: 5000. */
   readonly coalesceTimeoutMs?: number | undefined
   /** Encodes values for Redis and for other members, up to 8 MiB. Otherwise it is not used. Default: `'structured'`. */
-  readonly codec?: CodecName | Codec<T> | undefined
+  readonly codec?: CodecOption<T> | undefined
+  /** Closes the cache when aborted. */
+  readonly signal?: AbortSignal | undefined
 }
 
 /** A synchronous store, such as an `LRUCache` from `lru-cache`, or a `Map`. */
@@ -80,17 +86,22 @@ export interface WrapOptions {
   readonly ttlMs?: number | undefined
   /** Rejects this call with `ERR_ABORTED` when aborted. The load continues for other callers, and is cached. */
   readonly signal?: AbortSignal | undefined
+  /** Like `signal`, with `ERR_TIMEOUT` after this many milliseconds. Default: only `loadTimeoutMs` applies. */
+  readonly timeoutMs?: number | undefined
 }
 
 /**
  * A cache that this node has opened.
  *
+ * It can be used at once. `ready()` resolves when every member has confirmed that it sends its invalidations to this node,
+ * so that joining no longer drops the entries. `close()` removes this node's entries, and reports the invalidations that
+ * Redis has missed. Earlier invalidations are still sent.
+ *
  * The methods that invalidate take effect on this node at once, and also revoke the loads in flight. Their promises resolve
  * when Redis, if there is one, has responded or timed out. They do not wait for other members. They reject with
  * `ERR_BAD_OPTION`, `ERR_TOO_LARGE`, or `ERR_CLOSED` once the cache has closed or the node has handed over its state.
  */
-export interface Cache<T = unknown> extends EventEmitter<CacheEvents>, AsyncDisposable {
-  readonly name: string
+export interface Cache<T = unknown> extends Handle<CacheEvents> {
   /** Whether this node has confirmed that it missed no invalidation older than `maxStaleMs`. */
   readonly isConfirmed: boolean
   /**
@@ -117,12 +128,10 @@ export interface Cache<T = unknown> extends EventEmitter<CacheEvents>, AsyncDisp
   invalidateTag(tags: string | readonly string[]): Promise<void>
   /** Invalidates all entries of this cache, and of no other. */
   clear(): Promise<void>
-  /** Removes this node's entries, and rejects pending calls with `ERR_CLOSED`. Earlier invalidations are still sent. */
-  close(): Promise<void>
 }
 
 /** The events of a cache. */
-export interface CacheEvents {
+export interface CacheEvents extends HandleEvents {
   /** This node or another member has invalidated entries. `target` is the key, prefix or tag, and empty for `all`. */
   invalidate: [invalidation: { readonly scope: 'key' | 'prefix' | 'tag' | 'all'; readonly target: string }]
   /**

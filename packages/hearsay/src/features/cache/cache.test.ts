@@ -270,7 +270,7 @@ describe('joining and leaving', () => {
     await Promise.all([fill(), fill('kept')])
     const visitor = await net.createNode({ join: nodes[0].name, plugins: [cache()] })
     await visitor.cache('c').invalidate('k')
-    await net.settle(visitor.ready)
+    await net.settle(visitor.ready())
     expect(await net.settle(visitor.leave())).toEqual({ unconfirmed: [] })
     expect(holders()).toBe(0)
     await net.advance(30_000)
@@ -457,7 +457,7 @@ describe('a node that starts during a partition', () => {
   it('is confirmed at once if the only member that it replaces knew of no other', async () => {
     const { net, nodes } = await cluster(1)
     const next = await net.createNode({ join: nodes[0].name, plugins: [cache()] })
-    await net.settle(next.ready.then(() => nodes[0].leave()))
+    await net.settle(next.ready().then(() => nodes[0].leave()))
     await net.advance(15_000)
     expect(next.cache('c').isConfirmed).toBe(true)
   })

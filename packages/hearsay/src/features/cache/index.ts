@@ -1,12 +1,13 @@
-import { badOption, checkName, checkOptions, positiveNumbers } from 'hearsay-common'
+import { checkOptions, positiveNumbers } from 'hearsay-common'
 import type { RuntimeEvent } from '../../core/event.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { watchIncompatible } from '../../plugin-api/context.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'
+import { alreadyOpen, checkOpening } from '../../plugin-api/handle.ts'
 import { ring } from '../ring/index.ts'
 import type { Cache, CacheApi, CacheOptions, CachePluginOptions, CachePluginStats, CacheGapReason } from './api.ts'
 import { searchForMembers } from './member-search.ts'
-import { type CacheControl, type CacheOwner, describeRedisBacklog, OpenCache } from './open-cache.ts'
+import { type CacheControl, type CacheOwner, OpenCache, redisBacklog } from './open-cache.ts'
 import { CACHE_RULES } from './options.ts'
 import { Invalidations } from './protocol/invalidations.ts'
 import { INVALIDATION_PROTOCOL } from './protocol/messages.ts'
@@ -80,9 +81,7 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
           const message = `not every member has confirmed the invalidations of cache "${name}": call clear() on another member`
           report({ kind: 'cache', name, reason: isolated.has(name) ? 'no-peer' : 'timeout', isOnDisk: false, message })
         }
-        for (const [name, open] of caches)
-          if (open.isRedisBehind())
-            report({ kind: 'cache', name, reason: 'timeout', isOnDisk: false, message: describeRedisBacklog(name) })
+        for (const [name, open] of caches) if (open.isRedisBehind()) report(redisBacklog(name))
         context.run(() => layer.leave(waiting.size === 0))
         const deadline = host.now() + FINAL_WAIT_MS
         await state.until(() => !layer.isPending || host.now() >= deadline)
@@ -139,11 +138,8 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
       }
       return {
         cache<T>(name: string, cacheOptions: CacheOptions<T> = {}): Cache<T> {
-          context.assertOpen()
-          checkName('cache', name, 90)
-          checkOptions(cacheOptions, CACHE_RULES)
-          if (caches.has(name))
-            throw badOption(`cache "${name}" is already open on this node: share it, or close it first`)
+          checkOpening(context, { kind: 'cache', name, maxBytes: 90 }, cacheOptions, CACHE_RULES)
+          if (caches.has(name)) throw alreadyOpen('cache', name)
           const opened = new OpenCache<T>(owner, name, cacheOptions)
           caches.set(name, opened.control)
           return opened

@@ -1,5 +1,6 @@
 import type { Host } from '../../host/host.ts'
-import type { Ring, RingApi } from '../ring/index.ts'
+import type { LeaveOptions } from '../../node/leave.ts'
+import type { OpenRing, Ring, RingApi } from '../ring/index.ts'
 
 /** The most requests that wait on one owner. Further callers load for themselves. */
 const MAX_WAITING = 10_000
@@ -61,9 +62,9 @@ export class Leases {
     void this.#request(key, { lease, bytes })
   }
 
-  async close(): Promise<void> {
+  async close(options: LeaveOptions): Promise<void> {
     this.#dismiss(() => true)
-    await this.#ring.close()
+    await this.#ring.drain(options).finally(() => (this.#ring as OpenRing).stop())
   }
 
   async #request(key: string, request: LeaseRequest): Promise<Grant> {

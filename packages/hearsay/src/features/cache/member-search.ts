@@ -36,5 +36,5 @@ export function searchForMembers(
     poll()
   }
   context.onEvent(({ type }) => void (type === 'join' && registerIfMixed()))
-  context.hook('start', () => void node.ready.then(() => registerIfMixed() && run()))
+  context.hook('start', () => void context.joined.then(() => registerIfMixed() && run()))
 }

@@ -1,9 +1,9 @@
-import { EventEmitter } from 'events'
 import { badOption, BoundedMap, checkString, errorMessage, HearsayError } from 'hearsay-common'
-import { safely } from 'hearsay-common/io'
+import { type ReadyCheck, Waiters, withWaitLimits } from 'hearsay-common/io'
+import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
 import { type Codec, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
 import { type Context, warnOfCallback } from '../../plugin-api/context.ts'
-import { Operation } from '../../plugin-api/pending-operations.ts'
+import { Handle, handleContext } from '../../plugin-api/handle.ts'
 import type { RingApi } from '../ring/index.ts'
 import type { Cache, CacheEvents, CacheLoader, CacheOptions, CacheStats, CacheGapReason, WrapOptions } from './api.ts'
 import { withDeadline } from './deadline.ts'
@@ -23,6 +23,7 @@ import { checkKey, checkWrapOptions } from './options.ts'
 import type { Invalidation } from './protocol/messages.ts'
 import { RedisLevel } from './redis-level.ts'
 
+const READY_POLL_MS = 50
 const DEFAULT_ENTRIES = 10_000
 const MAX_VALUE_BYTES = 8 * 1024 * 1024
 /** The clock that measured the age of a shared value may be this much slower than this node's. */
@@ -57,12 +58,11 @@ export interface CacheControl extends OriginCache {
   handOver(): boolean
   isRedisBehind(): boolean
   stats(): CacheStats
-  close(): Promise<void>
+  close(): Promise<unknown>
 }
 
 /** Implements {@link Cache}. */
-export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> {
-  readonly name: string
+export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
   readonly #owner: CacheOwner
   readonly #ttlMs: number
   readonly #maxStaleMs: number
@@ -84,7 +84,6 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     invalidations: 0,
     gaps: 0,
   }
-  #isClosed = false
   /** @internal */
   readonly control: CacheControl = {
     name: () => this.name,
@@ -98,7 +97,7 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
       if (reason === 'unconfirmed') void this.#redis?.invalidate(EVERYTHING, false)
       this.#counters.gaps++
       this.#drop(EVERYTHING)
-      safely(() => this.emit('gap', { reason }))
+      this.dispatch('gap', { reason })
     },
     handOver: () => {
       const missed = this.#redis?.missed ?? []
@@ -116,21 +115,21 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
   }
 
   constructor(owner: CacheOwner, name: string, options: CacheOptions) {
-    super()
-    const { store, redis, redisTimeoutMs = 250, coalesce, coalesceTimeoutMs = 5000, codec = 'structured' } = options
-    const { context } = owner
-    this.name = name
-    this.#owner = owner
+    const codec = resolveCodec(options.codec ?? 'structured')
+    const context = handleContext(owner.context, 'cache', name)
+    super(context, 'cache', name, options.signal)
+    const { store, redis, redisTimeoutMs = 250, coalesce, coalesceTimeoutMs = 5000 } = options
+    this.#owner = { ...owner, context }
+    this.#codec = codec
     this.#ttlMs = options.ttlMs ?? 3_600_000
     this.#maxStaleMs = options.maxStaleMs ?? 10_000
     this.#loadTimeoutMs = options.loadTimeoutMs ?? 30_000
-    this.#codec = resolveCodec(codec)
     this.#entries = new Entries(store ?? new BoundedMap<string, never>(DEFAULT_ENTRIES))
     this.#invalidationTimes = new InvalidationTimes(context.host.elapsed())
     // A member that has joined during a failure of Redis may have read what these invalidations remove.
     const onRecovered = (items: readonly Item[]): void => {
       void owner.publish(name, items, true)
-      if (this.#isClosed)
+      if (this.isClosed)
         owner.find(name)?.onInvalidated(items.map((item) => ({ ...item, cache: name, isInRedis: true })))
     }
     this.#redis = redis && new RedisLevel(context, redis, name, redisTimeoutMs, onRecovered)
@@ -165,9 +164,8 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     const shared = canShare ? running : this.#start(key, load, options)
     recordRead(shared.origin)
     const result = shared.result as Promise<V>
-    if (signal === undefined) return result
-    const operation = new Operation(host, signal)
-    return operation.race(result).finally(() => operation.dispose())
+    if (signal === undefined && options.timeoutMs === undefined) return result
+    return withWaitLimits(host, 'wrap()', options, (ended) => new Waiters(host).run(() => result, ended))
   }
 
   invalidate(keys: string | readonly string[]): Promise<void> {
@@ -186,22 +184,24 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     return this.#invalidate('all', '')
   }
 
-  async close(): Promise<void> {
-    if (this.#isClosed) return
-    this.#isClosed = true
-    this.#owner.onClosed(this.name)
-    this.#drop(EVERYTHING)
-    for (const fail of this.#running) fail(this.#closedError())
-    const { context } = this.#owner
-    const isBehind = this.control.handOver()
-    if (isBehind)
-      context.warn({ code: 'ERR_UNCONFIRMED', message: describeRedisBacklog(this.name), peer: `cache ${this.name}` })
-    this.#redis?.close()
-    await this.#leases?.close()
+  protected override readyCheck(): ReadyCheck {
+    const polls = new Waiters(this.#owner.context.host, { pollMs: READY_POLL_MS })
+    return {
+      catchUp: (signal) => polls.wait(() => Number.isFinite(this.#owner.watermark()), { signal }),
+      describeWait: () => 'the node has not joined its cluster, or has not heard from every member that may be running',
+    }
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
+  protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
+    const { context } = this.#owner
+    this.#owner.onClosed(this.name)
+    this.#drop(EVERYTHING)
+    for (const fail of this.#running) fail(this.closedError())
+    const unconfirmed = this.control.handOver() ? [redisBacklog(this.name)] : []
+    if (context.node.isClosed) for (const { message } of unconfirmed) context.warn({ code: 'ERR_UNCONFIRMED', message })
+    this.#redis?.close()
+    await this.#leases?.close(options)
+    return unconfirmed
   }
 
   /** The staleness bound: any invalidation that this node has missed is later than both the load and the watermark. */
@@ -227,7 +227,7 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
   }
 
   #read(key: string): Loaded | undefined {
-    if (this.#isClosed) throw this.#closedError()
+    this.assertOpen()
     const now = this.#owner.now()
     const entry = this.#entries.get(key, now)
     const isHit = entry !== undefined && this.#mayServe(entry.origin, now)
@@ -283,7 +283,7 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     if (fromMember !== undefined) return fromMember
     let bytes: Uint8Array | undefined
     try {
-      if (this.#isClosed) throw this.#closedError()
+      this.assertOpen()
       this.#counters.loads++
       origin.loadedAt = host.elapsed()
       const value = await trackDependencies(origin, () =>
@@ -334,7 +334,7 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
   async #invalidate(scope: Item['scope'], targets: string | readonly string[]): Promise<void> {
     const list = (Array.isArray(targets) ? targets : [targets]) as readonly string[]
     const items = Array.from(list, (target) => ({ scope, target: checkKey(scope, target) }))
-    if (this.#isClosed || this.#owner.hasLeft()) throw this.#closedError()
+    if (this.isClosed || this.#owner.hasLeft()) throw this.closedError()
     // Redis comes first, so that a member does not drop its entry only to read the old value back.
     const published = this.#owner.publish(this.name, items, this.#redis?.invalidate(items, true) ?? false)
     this.#apply(items)
@@ -347,7 +347,7 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     this.#counters.invalidations += items.length
     this.#drop(items)
     if (this.listenerCount('invalidate') === 0) return
-    for (const { scope, target } of items) safely(() => this.emit('invalidate', { scope, target }))
+    for (const { scope, target } of items) this.dispatch('invalidate', { scope, target })
   }
 
   #drop(items: readonly Item[]): void {
@@ -360,12 +360,13 @@ export class OpenCache<T> extends EventEmitter<CacheEvents> implements Cache<T> 
     }
   }
 
-  #closedError(): HearsayError {
+  protected override closedError(): HearsayError {
     return new HearsayError('ERR_CLOSED', `cache "${this.name}" is closed, or its node is leaving`)
   }
 }
 
-/** Returns the message for a cache that stops while it has invalidations for Redis. */
-export function describeRedisBacklog(name: string): string {
-  return `Redis has missed invalidations of cache "${name}": unless another member still has them, call clear() when Redis is back`
+/** Describes a cache that stops while it has invalidations for Redis. */
+export function redisBacklog(name: string): UnconfirmedState {
+  const message = `Redis has missed invalidations of cache "${name}": unless another member still has them, call clear() when Redis is back`
+  return { kind: 'cache', name, reason: 'timeout', isOnDisk: false, message }
 }

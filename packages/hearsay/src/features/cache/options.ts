@@ -9,6 +9,7 @@ import {
   SIGNAL,
   TIMEOUT,
   utf8Length,
+  WAIT_RULES,
   withMethods,
 } from 'hearsay-common'
 import { CODEC } from '../../plugin-api/codec.ts'
@@ -42,8 +43,9 @@ export const CACHE_RULES: Rules<CacheOptions> = {
   coalesce: choices('local', 'cluster'),
   coalesceTimeoutMs: TIMEOUT,
   codec: CODEC,
+  signal: SIGNAL,
 }
-const WRAP_RULES: Rules<WrapOptions> = { tags: 'array', ttlMs: CACHE_RULES.ttlMs, signal: SIGNAL }
+const WRAP_RULES: Rules<WrapOptions> = { tags: 'array', ttlMs: CACHE_RULES.ttlMs, ...WAIT_RULES }
 
 /** @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_TOO_LARGE`. */
 export function checkWrapOptions(options: WrapOptions): void {

@@ -1,3 +1,7 @@
+import type { EventEmitter } from 'events'
+import type { HandleEvents } from '../../plugin-api/handle.ts'
+import type { WaitOptions } from 'hearsay-common/io'
+
 /** The health of a check, a service instance or a node. Only `critical` takes an instance out of service. */
 export type HealthStatus = 'passing' | 'warning' | 'critical'
 
@@ -176,8 +180,14 @@ export interface CatalogOptions {
   readonly bootId?: string | undefined
 }
 
-/** `node.catalog`: the services of all members. */
-export interface Catalog {
+/** The events of the catalog. */
+export interface CatalogEvents extends HandleEvents {
+  /** These parts of {@link Catalog.view} have changed. */
+  change: [changed: ReadonlySet<CatalogResource>]
+}
+
+/** `node.catalog`: the services of all members. It belongs to the node, and closes with it. */
+export interface Catalog extends EventEmitter<CatalogEvents> {
   /**
    * Adds a service instance to this node, or replaces the one with the same id. This node sees it at once, and the others
    * shortly afterwards. Registering an unchanged instance does nothing.
@@ -264,9 +274,9 @@ export interface Catalog {
   /**
    * Resolves when {@link isReady} is true.
    *
-   * @throws {HearsayError} `ERR_TIMEOUT` after `timeoutMs` (default: 10000); `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TIMEOUT` after `timeoutMs` (default: 60000); `ERR_ABORTED`; `ERR_CLOSED`.
    */
-  ready(options?: Pick<DiscoverOptions, 'timeoutMs' | 'signal'>): Promise<void>
+  ready(options?: WaitOptions): Promise<void>
   /** All nodes and services, for synchronous reads. */
   readonly view: CatalogView
 }

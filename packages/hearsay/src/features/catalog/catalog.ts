@@ -1,3 +1,4 @@
+import { EventEmitter } from 'events'
 import {
   badOption,
   checkOptions,
@@ -9,12 +10,13 @@ import {
   SIGNAL,
   WAIT_RULES,
 } from 'hearsay-common'
+import { awaitReady, READY_RULES, type ReadyCheck, safely, Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { MountedProtocol } from '../../node/plugin.ts'
 import type { Context } from '../../plugin-api/context.ts'
-import { Operation } from '../../plugin-api/pending-operations.ts'
 import { restartIntent } from '../../plugin-api/restart-intent.ts'
 import type {
   Catalog,
+  CatalogEvents,
   CatalogView,
   DiscoverOptions,
   ExternalNode,
@@ -36,9 +38,10 @@ import { Watches } from './watches.ts'
 
 /** How long a restarting node stays up, so that its announcement arrives before the news that it has left. */
 const ANNOUNCEMENT_MS = 300
+const DISCOVER_TIMEOUT_MS = 10_000
 
 /** Implements `node.catalog`. */
-export class NodeCatalog implements Catalog {
+export class NodeCatalog extends EventEmitter<CatalogEvents> implements Catalog {
   readonly view: CatalogView
   /** @internal See {@link loadLocalNodes}. */
   localNodeLoader: ((isInUse: boolean) => Promise<unknown> | undefined) | undefined
@@ -52,8 +55,7 @@ export class NodeCatalog implements Catalog {
   readonly #policy: Pick<RestartPolicy, 'graceMs' | 'bootId'>
   readonly #rtt: (a: string, b?: string) => number | undefined
   readonly #watches: Watches
-  /** The calls of {@link ready} that are waiting, each with the function that resolves it. */
-  readonly #waiting = new Map<Operation, () => void>()
+  readonly #waiters: Waiters
   /** The version of this node's entries before it announced a restart. */
   #announcedAfter: number | undefined
   readonly #restart: { isAnnounced: boolean }
@@ -68,7 +70,9 @@ export class NodeCatalog implements Catalog {
     policy: Pick<RestartPolicy, 'graceMs' | 'bootId'>,
     rtt: (a: string, b?: string) => number | undefined,
   ) {
+    super()
     this.view = listing.table
+    this.#waiters = new Waiters(context.host)
     this.#context = context
     this.#layer = mounted.layer
     this.#listing = listing
@@ -79,7 +83,7 @@ export class NodeCatalog implements Catalog {
       const onLoaded = (): void => {
         this.#isLoading = false
         resolve()
-        for (const wake of this.#waiting.values()) wake()
+        this.#waiters.notify()
       }
       mounted.on('ready', () => {
         const loading = this.localNodeLoader?.(listing.hasLocalNodes)
@@ -101,8 +105,13 @@ export class NodeCatalog implements Catalog {
     context.hook('leave', () => this.#leave())
     context.hook('close', () => {
       this.#watches.close()
-      for (const operation of this.#waiting.keys())
-        operation.fail(new HearsayError('ERR_CLOSED', 'the node was closed'))
+      this.#waiters.close(new HearsayError('ERR_CLOSED', 'the node was closed'))
+      safely(() => this.emit('close'))
+    })
+    this.view.subscribe((changed) => safely(() => this.emit('change', changed)))
+    context.onEvent((event) => {
+      if (event.type === 'warning' && event.warning.subject === 'catalog')
+        safely(() => this.emit('warning', event.warning))
     })
   }
 
@@ -193,27 +202,21 @@ export class NodeCatalog implements Catalog {
     this.#writePolicy()
   }
 
-  async ready(options: Pick<DiscoverOptions, 'timeoutMs' | 'signal'> = {}): Promise<void> {
-    const { timeoutMs = 10_000, signal } = checkOptions(options, WAIT_RULES)
+  async ready(options: WaitOptions = {}): Promise<void> {
     this.#context.assertOpen()
-    if (this.isReady && signal?.aborted !== true) return
-    const operation = new Operation(this.#context.host, signal)
-    const advice = this.#isLoading ? 'the external nodes have not arrived' : 'check that this node can join its cluster'
-    const message = `the catalog was not ready within ${timeoutMs} ms: ${advice}`
-    operation.setIdleTimeout(timeoutMs, new HearsayError('ERR_TIMEOUT', message))
-    try {
-      operation.throwIfFailed()
-      await operation.race(new Promise<void>((resolve) => this.#waiting.set(operation, resolve)))
-    } finally {
-      operation.dispose()
-      this.#waiting.delete(operation)
+    const check: ReadyCheck = {
+      catchUp: (signal) => this.#waiters.wait(() => this.isReady, { signal }),
+      describeWait: () =>
+        this.#isLoading ? 'the external nodes have not arrived' : 'check that this node can join its cluster',
     }
+    if (this.isReady && checkOptions(options, READY_RULES).signal?.aborted !== true) return // each lookup passes here
+    await awaitReady(this.#waiters, 'the catalog', check, options)
   }
 
   async discover(name: string, options: DiscoverOptions = {}): Promise<readonly ServiceInstance[]> {
     checkString('a service name', name)
     checkOptions(options, { ...QUERY_RULES, ...WAIT_RULES })
-    await this.ready({ timeoutMs: options.timeoutMs, signal: options.signal })
+    await this.ready({ timeoutMs: options.timeoutMs ?? DISCOVER_TIMEOUT_MS, signal: options.signal })
     return this.#select(name, options)
   }
 

@@ -51,7 +51,7 @@ export function catalog(options: CatalogOptions = {}): Plugin<CatalogApi, never,
       }
 
       let isClosed = false
-      context.hook('start', () => void node.ready.then(() => isClosed || context.run(() => layer.onJoined())))
+      context.hook('start', () => void context.joined.then(() => isClosed || context.run(() => layer.onJoined())))
       context.hook('closing', () => void (isClosed = true))
       context.stats(() => {
         const { table, restarting } = listing

@@ -217,7 +217,7 @@ export class Listing {
       record = entry.value === undefined ? null : decodeRecord(entry.key, decodeUtf8(entry.value))
     } catch (cause) {
       const message = `ignored an invalid catalog entry of ${member}: check that it runs a compatible version`
-      this.#context.warn({ code: 'ERR_UNDECODABLE', message, peer: member, cause })
+      this.#context.warn({ code: 'ERR_UNDECODABLE', message, peer: member, subject: 'catalog', cause })
       record = null
     }
     this.#decoded.set(entry, record)

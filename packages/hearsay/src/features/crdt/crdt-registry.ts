@@ -1,8 +1,9 @@
-import { badOption, checkName, checkOptions, HearsayError, SIGNAL } from 'hearsay-common'
+import { badOption, HearsayError, SIGNAL } from 'hearsay-common'
 import { forkSignal } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { Drain } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
+import { alreadyOpen, checkOpening, handleContext, subjectOf } from '../../plugin-api/handle.ts'
 import { HybridClock } from '../../replication/clocks/hybrid-clock.ts'
 import { overlay } from '../../replication/overlay/index.ts'
 import { PLUMTREE_PROTOCOL } from '../../replication/overlay/protocol/plumtree/protocol.ts'
@@ -72,7 +73,7 @@ export class CrdtRegistry {
     values.on('value-rejected', (event) => {
       const peer = membership.addressOf(event.peer)
       const { code, message } = rejectedFinding(event.name, peer, event)
-      context.warn({ code, message, peer })
+      context.warn({ code, message, peer, subject: subjectOf('crdt', event.name) })
     })
     context.use(partition()).partition?.healWith({
       get progress() {
@@ -148,14 +149,13 @@ export class CrdtRegistry {
   }
 
   #check<S extends CrdtState<S>>(name: string, type: Crdt<S, unknown>, options: CrdtOptions): void {
-    this.#context.assertOpen()
+    checkOpening<Partial<DurableCrdtOptions>>(this.#context, { kind: 'crdt', name }, options, {
+      signal: SIGNAL,
+      durable: 'string',
+    })
     if (this.#isDraining) throw new HearsayError('ERR_CLOSED', 'the node is leaving')
-    checkName('value', name)
     if (typeof type !== 'function' || typeof type.kind !== 'string' || typeof type.State !== 'function')
       throw badOption('the type of a value must be a CRDT class, such as GCounter')
-    checkOptions<CrdtOptions & Partial<DurableCrdtOptions>>(options, { signal: SIGNAL, durable: 'string' })
-    if (options.signal?.aborted === true)
-      throw new HearsayError('ERR_ABORTED', `cannot open value "${name}": the signal is already aborted`)
   }
 
   async #openFolder<S extends CrdtState<S>, Api>(
@@ -168,10 +168,10 @@ export class CrdtRegistry {
     if (current?.isOpen === true) {
       if (current.folder?.path === path) return this.#openHandle(name, type, options, undefined)
       const place = current.folder === undefined ? 'in memory' : `in the folder ${current.folder.path}`
-      throw badOption(`value "${name}" is already open ${place}: close it first`)
+      throw alreadyOpen('crdt', name, place)
     }
     if (current?.folder !== undefined) await current.released
-    const folder = await ValueFolder.open(this.#context, path, name, type)
+    const folder = await ValueFolder.open(handleContext(this.#context, 'crdt', name), path, name, type)
     try {
       this.#check(name, type, options)
       return this.#openHandle(name, type, options, folder)
@@ -192,9 +192,9 @@ export class CrdtRegistry {
     if (shared.type === type) return shared.openHandle(options) as ReplicatedValue<Api>
     const problem =
       shared.type.kind === type.kind
-        ? `with another copy of the ${type.kind} class; load hearsay with either import or require, not both`
+        ? `with another copy of the ${type.kind} class (load hearsay with either import or require, not both)`
         : `as ${shared.type.kind}, not ${type.kind}`
-    throw badOption(`value "${name}" is already open ${problem}`)
+    throw alreadyOpen('crdt', name, problem)
   }
 
   #openReplica<S extends CrdtState<S>, Api>(

@@ -32,7 +32,7 @@ export interface CrdtApi {
    *
    * @param name - 1 to 128 bytes of UTF-8.
    * @param type - The CRDT class, such as `GCounter`, `OrSet` or `LwwMap`. It must be the same on every node.
-   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY` if the name is open with another type; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const flags = node.crdt('flags', LwwMap)
    * flags.value.set('dark-mode', true)
@@ -55,7 +55,7 @@ export function crdt(...none: []): Plugin<CrdtApi> {
     name: 'crdt',
     setup(context) {
       const registry = new CrdtRegistry(context)
-      context.hook('start', () => void context.node.ready.then(() => registry.onJoined()))
+      context.hook('start', () => void context.joined.then(() => registry.onJoined()))
       context.hook('drain', (drain) => registry.drain(drain))
       context.hook('closing', () => registry.abort())
       context.hook('close', () => registry.released())

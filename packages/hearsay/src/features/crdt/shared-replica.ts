@@ -1,7 +1,7 @@
 import { HearsayError } from 'hearsay-common'
 import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
-import { awaitReady, missingFindings } from '../../plugin-api/ready.ts'
+import { missingFindings, replicaCheck } from '../../plugin-api/ready.ts'
 import type { Finding } from '../../transport/ports.ts'
 import type { CrdtReplicator } from './protocol/crdt-replicator.ts'
 import type { HandoverFailure } from './protocol/events.ts'
@@ -96,9 +96,9 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
 
   openHandle(options: CrdtOptions): ReplicatedValue<Api> {
     const owner: ReplicatedValueOwner<Api> = {
-      host: this.#context.host,
+      context: this.#context,
       createValue: (assertOpen: () => void) => this.#createValue(assertOpen),
-      ready: (pending, limits) => awaitReady(this.#context, this, pending, limits),
+      readyCheck: () => replicaCheck(this.#context, this),
       flush: () => this.#flush(),
       onClose: (handle: ReplicatedValue<Api>, leave: LeaveOptions) => this.#release(handle, leave),
     }
@@ -193,10 +193,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     if (!this.isOpen) return this.result
     if (this.#handles.size > 0) return undefined
     this.#handOver(false, options.timeoutMs ?? DEFAULT_LEAVE_TIMEOUT_MS, options.signal)
-    const state = await this.result
-    if (state !== undefined)
-      this.#context.warn({ code: 'ERR_UNCONFIRMED', message: state.message, peer: `crdt ${state.name}` })
-    return state
+    return this.result
   }
 
   #closeHandles(): void {

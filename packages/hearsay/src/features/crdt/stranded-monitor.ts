@@ -1,4 +1,5 @@
 import type { PluginContext } from '../../node/plugin.ts'
+import { subjectOf } from '../../plugin-api/handle.ts'
 import type { Escrow } from './protocol/types/escrow.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { strandedFinding } from './value-reports.ts'
@@ -46,6 +47,6 @@ export class StrandedMonitor {
     if (stranded.some(({ replica }) => !before.has(replica))) this.schedule()
     if (!stranded.some(({ replica }) => before.get(replica) === false)) return
     const { code, message, advice } = strandedFinding(this.#name, stranded)
-    this.#context.warn({ code, message: `${message}. ${advice}`, peer: `crdt ${this.#name}` })
+    this.#context.warn({ code, message: `${message}. ${advice}`, subject: subjectOf('crdt', this.#name) })
   }
 }

@@ -1,5 +1,6 @@
 import { escapeForTerminal, HearsayError, type NodeWarning } from 'hearsay-common'
 import type { UnconfirmedState } from '../../node/leave.ts'
+import { subjectOf } from '../../plugin-api/handle.ts'
 import type { Finding } from '../../transport/ports.ts'
 import type { HandoverFailure, ValueProblem } from './protocol/events.ts'
 import type { RightsHolder } from './protocol/types/escrow.ts'
@@ -43,7 +44,7 @@ export function clockSkewWarning(name: string, aheadMs: number): NodeWarning {
   return {
     code: 'ERR_CLOCK_SKEW',
     message: `${problem}: it was accepted; check the clocks of all nodes`,
-    peer: `crdt ${name}`,
+    subject: subjectOf('crdt', name),
   }
 }
 

@@ -1,6 +1,7 @@
 import type { BaseNode } from '../../node/base-node.ts'
+import type { Handle } from '../../plugin-api/handle.ts'
 import type { CatalogView, ServiceInstance } from '../catalog/index.ts'
-import type { RequestContext, RpcApi } from '../rpc/index.ts'
+import type { CallCodec, CallInput, CallValue, HandlerOptions, RequestContext, RpcApi } from '../rpc/index.ts'
 
 /** A node of the WAN pool, as `createNode({ profile: 'wan' })` returns it. */
 export type WanNode = RpcApi &
@@ -105,10 +106,10 @@ export interface FederationRequestOptions extends FederationCallOptions {
 }
 
 /** Handles a request from another datacenter. `from` is the name of the calling gateway in the WAN pool. */
-export type FederationHandler = (
-  payload: Uint8Array,
+export type FederationHandler<Request = Uint8Array, Response = string | Uint8Array | void> = (
+  request: Request,
   context: RequestContext & { readonly datacenter: string },
-) => string | Uint8Array | undefined | Promise<string | Uint8Array | undefined>
+) => Response | Promise<Response>
 
 /** `node.federation`: the services of all datacenters. Every member can use it, whether or not it is a gateway. */
 export interface Federation {
@@ -158,26 +159,30 @@ export interface Federation {
    * Calls a method on one of the gateways of a datacenter. If a gateway is down or does not respond, another one is tried,
    * unless the request may already have run and is not `idempotent`.
    *
-   * @param payload - A string (sent as UTF-8) or bytes, at most 1 MiB. The response may have 15 MiB.
+   * @param request - As in `node.request()`, and at most 1 MiB. The response may have 15 MiB.
    * @throws {RemoteError} If the handler throws.
    * @throws {HearsayError} If it did not run: `ERR_NO_SUCH_DATACENTER`, `ERR_UNAVAILABLE`, `ERR_NOT_CAUGHT_UP`,
    *   `ERR_NO_HANDLER`, `ERR_BUSY`, `ERR_TOO_LARGE` or `ERR_BAD_OPTION`. If it may have run: `ERR_MEMBER_LOST`,
    *   `ERR_TIMEOUT`, `ERR_ABORTED` or `ERR_CLOSED`.
    */
-  request(
+  request<const C extends CallCodec = 'bytes'>(
     datacenter: string,
     method: string,
-    payload?: string | Uint8Array,
-    options?: FederationRequestOptions,
-  ): Promise<Uint8Array>
+    request?: CallInput<NoInfer<C>, 'request'>,
+    options?: FederationRequestOptions & { readonly codec?: C | undefined },
+  ): Promise<CallValue<C, 'response'>>
   /**
    * Registers the handler for a method that other datacenters call with {@link request}. Register it on every gateway.
    * These methods are separate from those of `node.handle()`, which other datacenters cannot call.
    *
-   * @returns A function that removes the handler.
-   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid name, or if the method already has a handler; `ERR_CLOSED`.
+   * @returns A handle, as from `node.handle()`.
+   * @throws {HearsayError} `ERR_BUSY` if the method already has a handler; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    */
-  handle(method: string, handler: FederationHandler): () => void
+  handle<const C extends CallCodec = 'bytes'>(
+    method: string,
+    handler: FederationHandler<CallValue<NoInfer<C>, 'request'>, CallInput<NoInfer<C>, 'response'>>,
+    options?: HandlerOptions<C>,
+  ): Handle
 }
 
 /** The federation part of `node.stats()`. */

@@ -70,8 +70,8 @@ export class Gateway {
       [METHODS.pull]: (payload, { signal }) => this.#pull(payload, signal, true),
       [METHODS.call]: (payload, request) => this.#call(payload, request, true),
     }
-    const removers = Object.entries(wanHandlers).map(([method, handler]) => wan.handle(method, handler))
-    this.#removeHandlers = () => removers.forEach((remove) => remove())
+    const handles = Object.entries(wanHandlers).map(([method, handler]) => wan.handle(method, handler))
+    this.#removeHandlers = () => handles.forEach((handle) => void handle.close())
     this.#tick()
   }
 

@@ -1,18 +1,10 @@
-import {
-  badOption,
-  checkName,
-  checkOptions,
-  checkText,
-  HearsayError,
-  payloadBytes,
-  SIGNAL,
-  WAIT_RULES,
-} from 'hearsay-common'
+import { checkName, checkOptions, checkText, HearsayError, SIGNAL, WAIT_RULES } from 'hearsay-common'
 import { BoundedStream, Waiters } from 'hearsay-common/io'
 import type { Plugin } from '../../node/plugin.ts'
+import { CODEC } from '../../plugin-api/codec.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { type Catalog, catalog as catalogPlugin, type ServiceInstance } from '../catalog/index.ts'
-import { RemoteError, rpc } from '../rpc/index.ts'
+import { openHandler, resolveCallCodec, RemoteError, rpc } from '../rpc/index.ts'
 import type {
   DatacenterImport,
   Federation,
@@ -203,13 +195,14 @@ function requests(
   handlers: Map<string, FederationHandler>,
 ): Pick<Federation, 'request' | 'handle'> {
   return {
-    async request(datacenter, method, content = '', options = {}) {
+    async request(datacenter, method, content, options = {}) {
       context.assertOpen()
       checkDatacenter(datacenter)
       checkName('method', method)
-      const timeoutMs = timeoutOf(options, { ...WAIT_RULES, idempotent: ['boolean'] })
+      const timeoutMs = timeoutOf(options, { ...WAIT_RULES, idempotent: 'boolean', codec: CODEC })
       const { signal, idempotent = false } = options
-      const payload = payloadBytes(content)
+      const codecs = resolveCallCodec(options.codec)
+      const payload = codecs.request.encode(content)
       if (payload.length > MAX_REQUEST_BYTES)
         throw new HearsayError(
           'ERR_TOO_LARGE',
@@ -219,16 +212,14 @@ function requests(
       const reply = await remote.pool.call(datacenter, METHODS.call, call, { timeoutMs, idempotent, signal })
       const { gateway, error, payload: response } = OUTCOME.decode(reply.payload)
       if (error !== undefined) throw new RemoteError(error.code, error.message, gateway, method)
-      return response
+      return codecs.response.decode(response) as never
     },
-    handle(method, handler) {
-      context.assertOpen()
-      checkName('method', method)
-      if (typeof handler !== 'function') throw badOption(`the handler for "${method}" must be a function`)
-      if (handlers.has(method)) throw badOption(`method "${method}" already has a handler: remove that one first`)
-      const registered: FederationHandler = (payload, request) => handler(payload, request)
-      handlers.set(method, registered)
-      return () => void (handlers.get(method) === registered && handlers.delete(method))
-    },
+    handle: (method, handler, options = {}) =>
+      openHandler(context, method, handler, options, (onRequest) => {
+        if (handlers.has(method))
+          throw new HearsayError('ERR_BUSY', `method "${method}" already has a handler: close that one first`)
+        handlers.set(method, onRequest)
+        return () => void handlers.delete(method)
+      }),
   }
 }

@@ -47,7 +47,7 @@ export class ServingGuard {
     this.#maxWaitMs = maxWaitMs
     this.#missing = trackMissingMembers(context)
     // `catalog.isReady` waits for the members that the node has when it joins.
-    context.hook('start', () => void context.node.ready.then(() => this.#readMembers(() => 0)))
+    context.hook('start', () => void context.joined.then(() => this.#readMembers(() => 0)))
     context.diagnose(() => this.#findings())
   }
 

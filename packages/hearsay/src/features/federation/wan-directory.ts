@@ -19,7 +19,10 @@ export class WanDirectory {
   constructor(wan: WanNode, local: string) {
     this.#wan = wan
     this.#local = local
-    void wan.ready.then(() => (this.isJoined = true))
+    wan.ready({ timeoutMs: Infinity }).then(
+      () => (this.isJoined = true),
+      () => {},
+    )
   }
 
   /** Marks the WAN node as a gateway of the local datacenter. */

@@ -40,7 +40,7 @@ it.each(TRANSPORTS)(
     for await (const { phase } of a.keys.rotate({ key: NEW })) expect(phase).not.toBe('removed')
 
     const returned = await start('c', { transport, keyring, join: b.address }) // joins through a node that did not rotate the key
-    await returned.ready
+    await returned.ready()
     await waitUntil('the old key is removed everywhere', () =>
       [a, b, returned].every(({ keys }) => keys.ring.join() === fingerprint(NEW)),
     )
@@ -50,6 +50,6 @@ it.each(TRANSPORTS)(
     await returned.close()
     const restarted = await start('c', { transport, keyring, join: b.address })
     expect(restarted.keys.ring).toEqual([fingerprint(NEW)])
-    await restarted.ready
+    await restarted.ready()
   },
 )

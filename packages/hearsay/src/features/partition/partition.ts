@@ -57,7 +57,7 @@ export class Partition {
     this.#guard.setMayBootstrap(false)
     // members of another version may have a majority of their own
     const update = (): void =>
-      void node.ready.then(() => this.#guard.setMayBootstrap(mounted.peers.incompatible.length === 0))
+      void context.joined.then(() => this.#guard.setMayBootstrap(mounted.peers.incompatible.length === 0))
     update()
     watchIncompatible(context, mounted.peers, update)
     const swim = membership.swim.layer

@@ -1,6 +1,6 @@
 import type { Host } from '../../host/host.ts'
 import { CHUNK_BYTES } from './protocol/manifest.ts'
-import type { Operation } from '../../plugin-api/pending-operations.ts'
+import type { Operation } from './operation.ts'
 import { withChunkBuffer } from './chunk-buffers.ts'
 import type { LocalPayload } from './local-payloads.ts'
 import type { FetchOptions } from './payload-api.ts'

@@ -1,6 +1,6 @@
 import { hexToBytes } from '@noble/hashes/utils.js'
 import { HearsayError } from 'hearsay-common'
-import type { Operation } from '../../plugin-api/pending-operations.ts'
+import type { Operation } from './operation.ts'
 import type { OnContentError, TransferContext } from './content-source.ts'
 import type { Content } from './content.ts'
 import type { FetchOptions } from './payload-api.ts'

@@ -1,8 +1,9 @@
-import { badOption, decodeUtf8 } from 'hearsay-common'
+import { checkValue, decodeUtf8 } from 'hearsay-common'
 import { forkSignal } from 'hearsay-common/io'
 import type { Drain } from '../../node/leave.ts'
 import { type Context, warnOfCallback } from '../../plugin-api/context.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'
+import { alreadyOpen, type Handle, HandlerHandle } from '../../plugin-api/handle.ts'
 import { rpc, type RpcApi } from '../rpc/index.ts'
 import type { LocalPayload, LocalPayloads } from './local-payloads.ts'
 import { isPayloadId, MAX_PAYLOADS, type PayloadOfferHandler } from './payload-api.ts'
@@ -51,15 +52,14 @@ export class Handover {
   }
 
   /** Implements `node.acceptPayloads()`. */
-  accept(handler: PayloadOfferHandler): () => void {
+  accept(handler: PayloadOfferHandler): Handle {
     this.#context.assertOpen()
-    if (typeof handler !== 'function') throw badOption('the handler for payloads must be a function')
-    if (this.#handler !== undefined)
-      throw badOption('this node already has a handler for payloads: remove that one first')
-    this.#handler = handler
-    return () => {
-      if (this.#handler === handler) this.#handler = undefined
-    }
+    checkValue('the handler for payloads', handler, 'function')
+    if (this.#handler !== undefined) throw alreadyOpen('handler', 'acceptPayloads')
+    return new HandlerHandle(this.#context, { kind: 'payload', name: 'acceptPayloads' }, handler, (tracked) => {
+      this.#handler = tracked
+      return () => (this.#handler = undefined)
+    })
   }
 
   async #onFind(requested: readonly string[]): Promise<string> {

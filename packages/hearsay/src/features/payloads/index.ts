@@ -1,5 +1,6 @@
 import { checkNoOptions } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
+import type { Handle } from '../../plugin-api/handle.ts'
 import type { FetchOptions, PayloadOfferHandler, PayloadStats, ShareOptions } from './payload-api.ts'
 import { Payloads } from './payloads.ts'
 import type { SharedPayload } from './shared-payload.ts'
@@ -50,12 +51,12 @@ export interface PayloadsApi {
    *
    * @param handler - Called for each offer. The handover is confirmed if this node shares the payload once the result
    *   has settled. An exception declines the offer, and emits the warning `ERR_CALLBACK`.
-   * @returns A function that removes the handler.
-   * @throws {HearsayError} `ERR_BAD_OPTION` if the node already has a handler; `ERR_CLOSED`.
+   * @returns A handle whose `close()` removes the handler.
+   * @throws {HearsayError} `ERR_BUSY` if the node already has a handler; `ERR_BAD_OPTION`; `ERR_CLOSED`.
    * @example
    * node.acceptPayloads(({ id }) => node.fetch(id, `/var/lib/models/${id}`, { maxBytes: 2 ** 30 }))
    */
-  acceptPayloads(handler: PayloadOfferHandler): () => void
+  acceptPayloads(handler: PayloadOfferHandler): Handle
 }
 
 /** The fields that {@link payloads} adds to `node.stats()`. */

@@ -1,4 +1,5 @@
 import type { PluginContext } from '../../node/plugin.ts'
+import { subjectOf } from '../../plugin-api/handle.ts'
 import type { PayloadExchange } from './protocol/payload-exchange.ts'
 import type { OnContentError } from './content-source.ts'
 import type { Content } from './content.ts'
@@ -53,7 +54,7 @@ export class LocalPayloads {
       payload.refCount--
       if (payload.refCount === 0) await this.#drop(payload)
     }
-    return new SharedPayload(payload.id, payload.content.size, release, signal)
+    return new SharedPayload(this.#context, payload.id, payload.content.size, release, signal)
   }
 
   /** Stops sharing content that could not be read, and emits a warning. */
@@ -61,7 +62,11 @@ export class LocalPayloads {
     const payload = [...this.#payloads.values()].find((candidate) => candidate.content === content)
     if (payload === undefined) return
     void this.#drop(payload)
-    this.#context.warn({ code: error.code, message: `stopped sharing a payload: ${error.message}` })
+    this.#context.warn({
+      code: error.code,
+      message: `stopped sharing a payload: ${error.message}`,
+      subject: subjectOf('payload', payload.id),
+    })
   }
 
   /** Notifies peers that this node no longer shares any payload. */

@@ -1,7 +1,7 @@
 import { decodeUtf8, encodeUtf8, HearsayError } from 'hearsay-common'
 import { fileError, type FileHandle, type FileStatus } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
-import type { Operation } from '../../plugin-api/pending-operations.ts'
+import type { Operation } from './operation.ts'
 
 const RENEW_MS = 1000
 /** A lock that has not been renewed for this long belongs to a process that has crashed or is frozen. */

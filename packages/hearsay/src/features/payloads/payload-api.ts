@@ -35,7 +35,9 @@ export interface PayloadProgress {
 /** Options for `node.share()`. */
 export interface ShareOptions {
   /** Cancels the operation, or stops sharing the payload if the operation has completed. */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
+  /** Cancels the operation with `ERR_TIMEOUT` after this many milliseconds. Default: no limit. */
+  readonly timeoutMs?: number | undefined
   /** Called after each 64 KiB chunk. An exception emits the warning `ERR_CALLBACK`, and the operation continues. */
   readonly onProgress?: (progress: PayloadProgress) => void
 }

@@ -7,13 +7,14 @@ import {
   numbers,
   positiveNumbers,
   type Rules,
-  SIGNAL,
+  WAIT_RULES,
 } from 'hearsay-common'
+import type { WaitOptions } from 'hearsay-common/io'
 import { sha256 } from '../../core/sha256.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { guarded, nameOf } from '../../plugin-api/context.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
-import { Operation } from '../../plugin-api/pending-operations.ts'
+import { Operation } from './operation.ts'
 import { rendezvous } from '../../replication/rendezvous/index.ts'
 import { hashChunks } from './chunk-hashes.ts'
 import { ContentSource, type TransferContext } from './content-source.ts'
@@ -29,7 +30,7 @@ import { createManifest, MAX_BYTES, payloadId } from './protocol/manifest.ts'
 import { PAYLOADS_PROTOCOL } from './protocol/protocol.ts'
 import type { SharedPayload } from './shared-payload.ts'
 
-const SHARE_OPTION_RULES: Rules<ShareOptions> = { signal: SIGNAL, onProgress: 'function' }
+const SHARE_OPTION_RULES: Rules<ShareOptions> = { ...WAIT_RULES, onProgress: 'function' }
 /** How much is hashed again to answer one request of a leaving member, which cannot wait for a very large file. */
 const MAX_REHASHED_BYTES = 64 * 1024 * 1024
 
@@ -81,7 +82,7 @@ export class Payloads {
   async share(source: string | Uint8Array, options: ShareOptions): Promise<SharedPayload> {
     if (!isUint8Array(source)) checkPath(source)
     checkOptions(options, SHARE_OPTION_RULES)
-    return this.#run(options.signal, async (operation) => {
+    return this.#run(options, async (operation) => {
       const { files } = this.#context.host
       const content =
         typeof source === 'string' ? await PayloadFile.open(files, files.resolve(source)) : new BytesContent(source)
@@ -96,7 +97,7 @@ export class Payloads {
 
   async fetch(id: string, path: string, options: FetchOptions): Promise<SharedPayload> {
     checkFetch(id, path, options)
-    return this.#run(options.signal, async (operation) => {
+    return this.#run(options, async (operation) => {
       const target = this.#context.host.files.resolve(path)
       if (this.#targets.has(target)) throw new HearsayError('ERR_BUSY', `${target} is being written by another fetch`)
       this.#targets.add(target)
@@ -131,15 +132,19 @@ export class Payloads {
     }
   }
 
-  /** Runs an operation that is canceled when the signal aborts or the node closes. */
-  async #run<T>(signal: AbortSignal | undefined, action: (operation: Operation) => Promise<T>): Promise<T> {
+  /** Runs an operation that is canceled when the signal aborts, the time is up or the node closes. */
+  async #run<T>({ signal, timeoutMs }: WaitOptions, action: (operation: Operation) => Promise<T>): Promise<T> {
     this.handover.state.assertAccepting('share or fetch a payload')
     const operation = new Operation(this.#context.host, signal)
+    const onTimeout = (): void =>
+      operation.fail(new HearsayError('ERR_TIMEOUT', `the payload was not complete within ${timeoutMs} ms`))
+    const cancelTimer = timeoutMs === undefined ? undefined : this.#context.host.schedule(timeoutMs, onTimeout)
     this.#operations.add(operation)
     try {
       operation.throwIfFailed()
       return await action(operation)
     } finally {
+      cancelTimer?.()
       operation.dispose()
       this.#operations.delete(operation)
     }
@@ -188,7 +193,7 @@ export class Payloads {
 
   /** Stops sharing those of the payloads whose local copy has changed or is gone. */
   #verify(ids: readonly string[]): Promise<void> {
-    return this.#run(undefined, async (operation) => {
+    return this.#run({}, async (operation) => {
       let budget = MAX_REHASHED_BYTES
       for (const id of ids) {
         const content = this.#local.get(id)?.content

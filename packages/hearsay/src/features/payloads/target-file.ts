@@ -1,7 +1,7 @@
 import { HearsayError } from 'hearsay-common'
 import { fileError, type FileStatus } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
-import type { Operation } from '../../plugin-api/pending-operations.ts'
+import type { Operation } from './operation.ts'
 import { hashChunks, matchingChunks } from './chunk-hashes.ts'
 import type { Content } from './content.ts'
 import { PartLock } from './part-lock.ts'

@@ -1,5 +1,5 @@
 import type { HearsayError } from 'hearsay-common'
-import type { Operation } from '../../plugin-api/pending-operations.ts'
+import type { Operation } from './operation.ts'
 import { ContentSource, type OnContentError, type TransferContext } from './content-source.ts'
 import { CHUNK_BYTES } from './protocol/manifest.ts'
 import type { PartStore } from './protocol/part-store.ts'

@@ -1,16 +1,20 @@
-import type { EventEmitter } from 'events'
 import type { Member } from '../../node/api.ts'
-import type { Codec, CodecName } from '../../plugin-api/codec.ts'
+import type { CodecOption, Decoded } from '../../plugin-api/codec.ts'
+import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
 import type { RequestContext, RequestOptions } from '../rpc/index.ts'
 
 /** The method that the ring plugin adds to a node. */
 export interface RingApi {
+  /** Joins a ring whose requests, responses and state are all strings, or all bytes. */
+  ring<C extends 'text' | 'bytes'>(
+    name: string,
+    options: RingOptions<Decoded<C>, Decoded<C>, Decoded<C>> & { readonly codec: C },
+  ): Ring<Decoded<C>, Decoded<C>>
   /**
    * Joins a ring, which divides keys among the members that have joined it.
    *
    * @param name - 1 to 128 bytes of UTF-8.
-   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option, or if this node already has the ring open;
-   *   `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY` if this node already has the ring open; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [ring()] })
    * const counts = new Map<string, number>()
@@ -59,8 +63,17 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   readonly handoffTimeoutMs?: number | undefined
   /** The maximum number of requests that wait on this node for a handoff. More fail with `ERR_BUSY`. Default: 10000. */
   readonly maxWaiting?: number | undefined
-  /** Encodes requests, responses and state. Default: `'structured'`. */
-  readonly codec?: CodecName | Codec<Request | Response | State> | undefined
+  /** Converts requests, responses and state: one codec for all, or one for each. Default: `'structured'`. */
+  readonly codec?:
+    | CodecOption<Request | Response | State>
+    | {
+        readonly request?: CodecOption<Request>
+        readonly response?: CodecOption<Response>
+        readonly state?: CodecOption<State>
+      }
+    | undefined
+  /** Closes the ring when aborted. */
+  readonly signal?: AbortSignal | undefined
 }
 
 /**
@@ -96,16 +109,14 @@ export interface BalanceOptions {
   readonly minLoad?: number | undefined
 }
 
-/** A ring that this node has joined. */
-export interface Ring<Request = unknown, Response = unknown> extends EventEmitter<RingEvents>, AsyncDisposable {
-  readonly name: string
-  /**
-   * Resolves when this node has heard from every live member, and the keys that it owns have been handed to it. With
-   * `requireQuorum`, it also waits for a majority, and an owner waits for every member that may still hold a lease.
-   *
-   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
-   */
-  ready(options?: RequestOptions): Promise<void>
+/**
+ * A ring that this node has joined.
+ *
+ * `ready()` resolves when this node has heard from every live member, and the keys that it owns have been handed to it. With
+ * `requireQuorum`, it also waits for a majority, and an owner waits for every member that may still hold a lease.
+ * `close()` calls {@link drain}, and then leaves the ring. Until then, running handlers can still send requests.
+ */
+export interface Ring<Request = unknown, Response = unknown> extends Handle<RingEvents> {
   /**
    * Returns the member that owns a key, as far as this node knows. Await {@link ready} before the first call.
    *
@@ -169,8 +180,6 @@ export interface Ring<Request = unknown, Response = unknown> extends EventEmitte
    * @throws {HearsayError} `ERR_TIMEOUT` if `state.keys()` kept throwing, so that no key could be handed over.
    */
   drain(options?: RequestOptions): Promise<{ readonly unconfirmed: readonly string[] }>
-  /** Calls {@link drain}, and then leaves the ring. `node.ring()` can join it again. */
-  close(options?: RequestOptions): Promise<{ readonly unconfirmed: readonly string[] }>
 }
 
 /** The result of `ring.acquire()`. */
@@ -201,7 +210,7 @@ export interface RingMember {
 }
 
 /** The events of a ring. */
-export interface RingEvents {
+export interface RingEvents extends HandleEvents {
   /** Keys have a new owner, because a member joined, left or failed, or changed its weight, or a key was moved. */
   change: [change: RingChange]
   /** This node has received all the keys that it gained, and serves them. */

@@ -47,7 +47,7 @@ describe('ring: churn', () => {
           const joined = await cluster.start(freeNames.pop() ?? `n${step}`, optionsFor, { join: member.node.address })
           rings.set(joined, joined.ring)
           if (rng.next() % 2 === 0) net.addLatency(200, [joined.node], [pick([anchor, ...idle]).node])
-          await net.settle(joined.node.ready)
+          await net.settle(joined.node.ready())
           idle.add(joined)
         } else if (action === 1 && idle.delete(member))
           changes.push(member.node.leave().finally(() => freeNames.push(member.name)))

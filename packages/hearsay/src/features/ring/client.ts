@@ -39,10 +39,10 @@ export class RingClient {
     checkOptions(options, { ...WAIT_RULES, idempotent: 'boolean', maxHops: integers(0) })
     const writer = writerFor(settings.name)
     writer.text(key)
-    writer.bytes(encode(settings.codec, request, 'request'))
+    writer.bytes(encode(settings, request, 'request'))
     counters.requests++
     try {
-      return decode(settings.codec, await this.#route(key, writer.toBytes(), options))
+      return decode(settings, await this.#route(key, writer.toBytes(), options), 'response')
     } catch (error) {
       counters.failed++
       throw error

@@ -57,9 +57,9 @@ export class HandoffReceiver {
   /** With synchronous hooks, no request can run between `get` and `set`. */
   #write({ key, bytes }: KeyState, from: string, timeout: AbortController): unknown {
     const { settings, ownership, counters, warn } = this.#ring
-    const { state, merge, codec } = settings
+    const { state, merge } = settings
     if (state === undefined) throw new Error('this member opened the ring without the option "state"')
-    const received = decode(codec, bytes)
+    const received = decode(settings, bytes, 'state')
     const set = (value: unknown): unknown =>
       state.set(key, value, {
         get signal() {
@@ -68,7 +68,7 @@ export class HandoffReceiver {
       })
     const write = (local: unknown): unknown => {
       if (local === undefined) return set(received)
-      if (sameBytes(encode(codec, local, 'state'), bytes)) return undefined
+      if (sameBytes(encode(settings, local, 'state'), bytes)) return undefined
       counters.conflicts++
       if (merge !== undefined) return set(merge(local, received, key))
       const keepsLocal = ownership.serves(shardOf(key))

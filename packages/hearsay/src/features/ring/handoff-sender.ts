@@ -213,7 +213,7 @@ export class HandoffSender {
       const value = await read
       if (value !== undefined) {
         checkWellFormed(key)
-        const entry = { key, bytes: encode(settings.codec, value, 'state') }
+        const entry = { key, bytes: encode(settings, value, 'state') }
         outcome = await this.#addTo(batch, entry)
         if (outcome === OUTCOMES.pending) [outcome] = await this.#send(owner, [entry])
       }

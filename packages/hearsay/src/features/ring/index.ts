@@ -1,8 +1,9 @@
-import { badOption, ByteReader, checkName, checkNoOptions, escapeForTerminal, HearsayError } from 'hearsay-common'
+import { badOption, ByteReader, checkNoOptions, escapeForTerminal, HearsayError } from 'hearsay-common'
 import { forkSignal } from 'hearsay-common/io'
 import type { Drain } from '../../node/leave.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { nameOf, watchIncompatible } from '../../plugin-api/context.ts'
+import { alreadyOpen, checkOpening, subjectOf } from '../../plugin-api/handle.ts'
 import { encodeStructured } from '../../plugin-api/structured-codec.ts'
 import { partition } from '../partition/index.ts'
 import { type RequestContext, rpc } from '../rpc/index.ts'
@@ -10,7 +11,7 @@ import type { RingApi, RingOptions, RingStats } from './api.ts'
 import { DESCRIBE_METHOD } from './describe.ts'
 import { HookRunner } from './handoff.ts'
 import { OpenRing } from './open-ring.ts'
-import { ringSettings } from './options.ts'
+import { RING_RULES, ringSettings } from './options.ts'
 import { RING_PROTOCOL } from './protocol/protocol.ts'
 import { RingLayer } from './protocol/ring-layer.ts'
 import { reply } from './server.ts'
@@ -134,13 +135,11 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       context.stats(() => ({ rings: [...rings.values()].map((open) => open.stats()) }))
 
       return {
-        ring(name: string, options = {}) {
-          context.assertOpen()
+        ring(name: string, options: object & Pick<RingOptions, 'signal'> = {}) {
+          checkOpening(context, { kind: 'ring', name }, options, RING_RULES)
           if (isLeaving) throw new HearsayError('ERR_CLOSED', 'cannot open a ring, because the node is leaving')
-          checkName('ring', name)
-          const settings = ringSettings(name, options as RingOptions)
-          if (rings.has(name))
-            throw badOption(`ring "${name}" is already open on this node: reuse it, or close it first`)
+          const settings = ringSettings(name, options)
+          if (rings.has(name)) throw alreadyOpen('ring', name)
           if (settings.requireQuorum && quorum === undefined)
             throw badOption('requireQuorum needs the node option "partition", such as { expected: 3 }')
           const ownership = run(() =>
@@ -156,9 +155,10 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
             conflicts: 0,
           }
           const warn = (code: string, message: string): void =>
-            context.warn({ code, message: `ring "${name}": ${message}`, peer: `ring ${name}` })
+            context.warn({ code, message: `ring "${name}": ${message}`, subject: subjectOf('ring', name) })
           const hasQuorum = (): boolean => !settings.requireQuorum || quorum?.view.quorumStatus === 'majority'
           const open: OpenRing = new OpenRing(
+            context,
             {
               settings,
               host,
@@ -187,10 +187,11 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
                 updateLease()
               },
             },
+            options.signal,
           )
           rings.set(name, open)
           open.updateWeight()
-          void node.ready.then(() => rings.get(name) === open && run(() => ownership.onJoined()))
+          void context.joined.then(() => rings.get(name) === open && run(() => ownership.onJoined()))
           return open as never
         },
       }
@@ -204,12 +205,5 @@ function describeOverdue(open: OpenRing): string {
 
 /** Completes the handoff of a leaving node, and reports the keys that remain. */
 async function finish(open: OpenRing, { signal, report }: Drain): Promise<void> {
-  const keys = await open.handOver({ signal: forkSignal(signal) })
-  if (keys.length === 0 && open.scanFailure === undefined) return
-  const reason = open.stats().owners === 0 ? 'no-peer' : 'timeout'
-  const cause = reason === 'no-peer' ? 'no other member owns keys' : 'the leave timed out'
-  const problem =
-    open.scanFailure ?? `it could not hand over ${keys.length} key(s), such as "${keys[0]}", because ${cause}`
-  const message = `ring "${open.name}": ${problem}`
-  report({ kind: 'ring', name: open.name, reason, isOnDisk: false, message })
+  for (const state of open.unconfirmed(await open.handOver({ signal: forkSignal(signal) }))) report(state)
 }

@@ -1,4 +1,3 @@
-import { EventEmitter } from 'events'
 import {
   badOption,
   type ByteReader,
@@ -10,11 +9,13 @@ import {
   integers,
   WAIT_RULES,
 } from 'hearsay-common'
-import { safely, Waiters, type WaitOptions } from 'hearsay-common/io'
+import { type ReadyCheck, Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
-import { DEFAULT_LEAVE_TIMEOUT_MS } from '../../node/leave.ts'
+import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
+import { Handle } from '../../plugin-api/handle.ts'
+import type { Context } from '../../plugin-api/context.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 import type { KeyHold, Ring, RingEvents, RingMember, RingRequestOptions, RingStats } from './api.ts'
 import { Balancer } from './balancer.ts'
@@ -46,8 +47,7 @@ export interface RingOwner {
 }
 
 /** A ring on one node. The plugin calls the methods that are not part of {@link Ring}. */
-export class OpenRing extends EventEmitter<RingEvents> implements Ring {
-  readonly name: string
+export class OpenRing extends Handle<RingEvents> implements Ring {
   readonly context: RingContext
   readonly server: RingServer
   readonly receiver: HandoffReceiver
@@ -69,14 +69,13 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   /** A node that is still joining has no quorum either, but no reason to doubt its connections. */
   #hadQuorum = false
   #isLeaving = false
-  #isClosed = false
-  #closing: Promise<{ unconfirmed: string[] }> | undefined
+  /** Set after the handover. Until then, a ring that is closing keeps working. */
+  #isStopped = false
 
-  constructor(context: RingContext, owner: RingOwner) {
-    super()
-    const { name, weight, balance } = context.settings
+  constructor(plugin: Context, context: RingContext, owner: RingOwner, signal: AbortSignal | undefined) {
+    super(plugin, 'ring', context.settings.name, signal)
+    const { weight, balance } = context.settings
     const holds = this.#holds
-    this.name = name
     this.context = context
     this.#owner = owner
     this.#weight = weight
@@ -104,20 +103,13 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     return settings.requireQuorum && (ownership.self.weight > 0 || this.isBusy)
   }
 
-  async ready(options: RequestOptions = {}): Promise<void> {
-    const limits = checkLimits(options, DEFAULT_TIMEOUT_MS)
-    if (await this.#waiters.wait(() => this.#isReady(), limits)) return
-    const cause = this.describeWait()
-    throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}" was not ready within ${limits.timeoutMs} ms: ${cause}`)
-  }
-
   owner(key: string): Member {
-    this.#assertOpen()
+    this.#assertRunning()
     return this.#memberOf(this.context.ownership.placement.owner(shardOf(checkString('a key', key))))
   }
 
   owners(key: string, count: number): Member[] {
-    this.#assertOpen()
+    this.#assertRunning()
     checkValue('count', count, integers(1))
     const owners = this.context.ownership.placement.owners(shardOf(checkString('a key', key)), count)
     if (owners.length === 0) throw emptyRing(this.context)
@@ -126,11 +118,11 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
 
   owns(key: string): boolean {
     this.context.host.reportLag()
-    return this.server.serves(checkString('a key', key)) && !this.#isClosed
+    return this.server.serves(checkString('a key', key)) && !this.#isStopped
   }
 
   members(): RingMember[] {
-    this.#assertOpen()
+    this.#assertRunning()
     return this.context.ownership.placement.candidates.map((owner) => ({
       member: this.#memberOf(owner),
       weight: owner.weight,
@@ -139,7 +131,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   }
 
   async request(key: string, request?: unknown, options: RingRequestOptions = {}): Promise<unknown> {
-    this.#assertOpen()
+    this.#assertRunning()
     return this.#client.request(key, request, options)
   }
 
@@ -159,7 +151,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     const hasOwners = (): boolean => ownership.placement.candidates.length > 0
     checkKey(key)
     const isKnown = await this.#waiters.wait(() => hasOwners() || ownership.isReady, { signal, timeoutMs })
-    this.#assertOpen()
+    this.#assertRunning()
     const hold = isKnown && (await this.server.admit(key, { signal, timeoutMs: deadline - host.now() }, borrowAfterMs))
     if (typeof hold === 'object') {
       if ('lender' in hold) return this.#owner.node.member(hold.lender)
@@ -176,7 +168,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   }
 
   async move(key: string, member: string | { readonly name: string }, options: RequestOptions = {}): Promise<void> {
-    this.#assertOpen()
+    this.#assertRunning()
     const shard = shardOf(checkString('a key', key))
     const name: unknown = typeof member === 'object' ? Reflect.get(member ?? {}, 'name') : member
     const { signal, timeoutMs } = checkLimits(options, DEFAULT_TIMEOUT_MS)
@@ -185,26 +177,43 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
   }
 
   setWeight(weight: number): void {
-    this.#assertOpen()
+    this.#assertRunning()
     this.#weight = checkValue('weight', weight, RING_RULES.weight)
     this.updateWeight()
   }
 
   async drain(options: RequestOptions = {}): Promise<{ unconfirmed: string[] }> {
-    const limits = checkLimits(options, Math.max(DEFAULT_LEAVE_TIMEOUT_MS, this.context.settings.handoffTimeoutMs))
-    const unconfirmed = await this.handOver(limits)
+    const unconfirmed = await this.handOver(this.#drainLimits(options))
     if (this.scanFailure === undefined) return { unconfirmed }
     throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": ${this.scanFailure}`)
   }
 
-  async close(options: RequestOptions = {}): Promise<{ unconfirmed: string[] }> {
-    checkLimits(options, DEFAULT_LEAVE_TIMEOUT_MS)
-    this.#closing ??= this.drain(options).finally(() => this.stop())
-    return this.#closing
+  /** Describes the keys that remain after {@link handOver}, if there are any. */
+  unconfirmed(keys: readonly string[]): UnconfirmedState[] {
+    if (keys.length === 0 && this.scanFailure === undefined) return []
+    const reason = this.stats().owners === 0 ? 'no-peer' : 'timeout'
+    const cause = reason === 'no-peer' ? 'no other member owns keys' : 'the leave timed out'
+    const problem =
+      this.scanFailure ?? `it could not hand over ${keys.length} key(s), such as "${keys[0]}", because ${cause}`
+    return [{ kind: 'ring', name: this.name, reason, isOnDisk: false, message: `ring "${this.name}": ${problem}` }]
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close()
+  protected override readyCheck(): ReadyCheck {
+    return {
+      catchUp: (signal) => this.#waiters.wait(() => this.#isReady(), { signal }),
+      describeWait: () => this.describeWait(),
+    }
+  }
+
+  protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
+    if (this.#isStopped) return []
+    const unconfirmed = this.unconfirmed(await this.handOver(this.#drainLimits(options)))
+    this.stop()
+    return unconfirmed
+  }
+
+  #drainLimits(options: WaitOptions): WaitOptions {
+    return checkLimits(options, Math.max(DEFAULT_LEAVE_TIMEOUT_MS, this.context.settings.handoffTimeoutMs))
   }
 
   /** Gives up all keys. Resolves with those that remain, when nothing more can be handed over or the wait has ended. */
@@ -224,27 +233,29 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     } catch {
       // aborted or closed: the result says what remains
     }
-    while (this.#scan !== undefined && !this.#isClosed) this.flush()
+    while (this.#scan !== undefined && !this.#isStopped) this.flush()
     return [...this.#sender.outgoing.keys()]
   }
 
   /** Ends the ring without a handoff. */
   stop(): void {
-    if (this.#isClosed) return
-    this.#isClosed = true
-    const error = this.#closedError()
+    if (this.#isStopped) return
+    this.#isStopped = true
+    const error = this.closedError()
     this.#waiters.close(error)
     this.server.waiters.close(error)
     this.#sender.close()
     this.#holds.abortAll(error)
     this.balancer?.close()
     this.#owner.onClose()
+    void this.close()
   }
 
   updateWeight(): void {
     const { ownership, run, hasQuorum } = this.context
     this.#hadQuorum ||= hasQuorum()
-    if (!this.#isClosed) run(() => ownership.setWeight(this.#owner.isEligible() && !this.#isLeaving ? this.#weight : 0))
+    if (!this.#isStopped)
+      run(() => ownership.setWeight(this.#owner.isEligible() && !this.#isLeaving ? this.#weight : 0))
     this.#waiters.notify() // the quorum may have changed
   }
 
@@ -295,9 +306,9 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     this.#owner.updateLease()
     this.server.waiters.notify()
     this.#waiters.notify()
-    if (!this.#isReadyDue || !this.#isReady() || this.#scanned !== ownership.placement || this.#isClosed) return
+    if (!this.#isReadyDue || !this.#isReady() || this.#scanned !== ownership.placement || this.#isStopped) return
     this.#isReadyDue = false
-    safely(() => this.emit('ready'))
+    this.dispatch('ready')
   }
 
   /** Starts the handoffs that a change requires, and then tells the peers which shards this node still holds. */
@@ -305,7 +316,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     const { ownership, run, warn } = this.context
     const { placement } = ownership
     const previous = this.#scanned
-    if (this.#isClosed) return
+    if (this.#isStopped) return
     try {
       if (placement !== previous && this.#scan?.placement !== placement)
         this.#scan = { placement, steps: this.#sender.scan() }
@@ -324,8 +335,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     if (before.length !== after.length || before.some((owner, i) => owner !== after[i])) {
       const previousOwner = (key: string): string | undefined => previous.owner(shardOf(key))?.name
       this.#isReadyDue = true
-      if (this.listenerCount('change') > 0)
-        safely(() => this.emit('change', { members: this.members(), previousOwner }))
+      if (this.listenerCount('change') > 0) this.dispatch('change', { members: this.members(), previousOwner })
     }
     this.onProgress()
   }
@@ -355,7 +365,7 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     this.#isProgressDue = true
     host.afterCallback(() => {
       this.#isProgressDue = false
-      if (this.#isClosed) return
+      if (this.#isStopped) return
       run(() => ownership.scheduleFlush(Math.min(this.#sender.outgoing.size / 100, 200)))
       this.onProgress()
     })
@@ -392,12 +402,8 @@ export class OpenRing extends EventEmitter<RingEvents> implements Ring {
     return member
   }
 
-  #assertOpen(): void {
-    if (this.#isClosed) throw this.#closedError()
-  }
-
-  #closedError(): HearsayError {
-    return new HearsayError('ERR_CLOSED', `ring "${this.name}" is closed`)
+  #assertRunning(): void {
+    if (this.#isStopped) throw this.closedError()
   }
 }
 

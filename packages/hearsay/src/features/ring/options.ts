@@ -5,11 +5,13 @@ import {
   numbers,
   resolveOptions,
   type Rules,
+  SIGNAL,
   STRING_RECORD,
   TIMEOUT,
   withMethods,
 } from 'hearsay-common'
-import { type Codec, CODEC, resolveCodec } from '../../plugin-api/codec.ts'
+import { type Codec, CODEC, type CodecOption, resolveCodec } from '../../plugin-api/codec.ts'
+import { hasParts } from '../rpc/index.ts'
 import type { BalanceOptions, RingOptions } from './api.ts'
 import { MAX_WEIGHT } from './protocol/protocol.ts'
 
@@ -28,6 +30,7 @@ export const RING_RULES: Rules<RingOptions> = {
   handoffTimeoutMs: TIMEOUT,
   maxWaiting: integers(0),
   codec: CODEC,
+  signal: SIGNAL,
 }
 
 /** The validated options of a ring, with their defaults. */
@@ -39,21 +42,23 @@ export interface RingSettings extends Pick<RingOptions, 'handle' | 'state' | 'me
   readonly balance: BalanceSettings | undefined
   readonly handoffTimeoutMs: number
   readonly maxWaiting: number
-  readonly codec: Codec<unknown>
+  readonly codecs: Readonly<Record<'request' | 'response' | 'state', Codec<unknown>>>
 }
 
-/** @throws {HearsayError} `ERR_BAD_OPTION` */
+/** Applies the defaults to options that satisfy {@link RING_RULES}. @throws {HearsayError} `ERR_BAD_OPTION` */
 export function ringSettings(name: string, options: RingOptions): RingSettings {
-  checkOptions(options, RING_RULES)
   const { handle, state, merge, weight = 1, tags = {}, requireQuorum = false, balance = false } = options
   const { handoffTimeoutMs = 10_000, maxWaiting = 10_000, codec = 'structured' } = options
   if (merge !== undefined && state === undefined) throw badOption('option "merge" requires the option "state"')
+  const parts = hasParts(codec) && checkOptions(codec, { request: CODEC, response: CODEC, state: CODEC }, 'codec')
+  const codecOf = (part: 'request' | 'response' | 'state'): Codec<unknown> =>
+    resolveCodec(parts ? (parts[part] ?? 'structured') : (codec as CodecOption))
   return {
     ...{ name, handle, state, merge, requireQuorum, handoffTimeoutMs, maxWaiting },
     weight,
     tags: { ...tags },
     balance: balance === false ? undefined : balanceSettings(balance === true ? {} : balance),
-    codec: resolveCodec(codec),
+    codecs: { request: codecOf('request'), response: codecOf('response'), state: codecOf('state') },
   }
 }
 

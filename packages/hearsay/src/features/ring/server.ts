@@ -131,7 +131,7 @@ export class RingServer {
   async handle(reader: ByteReader, call: RequestContext, isNested: boolean): Promise<Uint8Array> {
     const { settings, ownership } = this.#ring
     const key = reader.text('a key')
-    const request = decode(settings.codec, reader.bytes('a request'))
+    const request = decode(settings, reader.bytes('a request'), 'request')
     let hold: Admission
     const admission = this.admit(key, call, isNested ? 0 : Number.POSITIVE_INFINITY)
     if (isThenable(admission)) hold = await admission.catch(() => undefined)
@@ -147,7 +147,7 @@ export class RingServer {
       const result = settings.handle(key, request, context)
       const response = isThenable(result) ? await untilEvicted(result, hold, context) : result
       if (ownership.term !== term) throw leaseLost(settings.name)
-      return reply(REPLIES.served, encode(settings.codec, response, 'response'))
+      return reply(REPLIES.served, encode(settings, response, 'response'))
     } finally {
       hold.release()
     }

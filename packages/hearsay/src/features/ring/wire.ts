@@ -1,5 +1,5 @@
 import { badOption, ByteWriter, checkString, hasLoneSurrogate, HearsayError, utf8Length } from 'hearsay-common'
-import { type Codec, encodeValue } from '../../plugin-api/codec.ts'
+import { type Codec, decodeValue, encodeValue, SchemaCodec } from '../../plugin-api/codec.ts'
 
 const MAX_KEY_BYTES = 1024
 const MAX_VALUE_BYTES = 15 * 1024 * 1024
@@ -37,13 +37,17 @@ export function checkKey(key: string): void {
   throw new HearsayError('ERR_TOO_LARGE', `a key has ${utf8Length(key)} bytes, but the limit is ${MAX_KEY_BYTES}`)
 }
 
+type Part = 'request' | 'response' | 'state'
+type Codecs = { readonly codecs: Readonly<Record<Part, Codec<unknown>>> }
+
 /**
  * Encodes a request, response or state. The first byte says whether there is a value, so `undefined` needs no codec.
+ * A schema still decides whether it is allowed.
  * @throws {HearsayError} `ERR_TOO_LARGE`, or the codec's error.
  */
-export function encode(codec: Codec<unknown>, value: unknown, kind: 'request' | 'response' | 'state'): Uint8Array {
-  if (value === undefined) return Uint8Array.of(0)
-  const body = encodeValue(codec, value)
+export function encode({ codecs }: Codecs, value: unknown, kind: Part): Uint8Array {
+  if (value === undefined && !(codecs[kind] instanceof SchemaCodec)) return Uint8Array.of(0)
+  const body = encodeValue(codecs[kind], value)
   if (body.length > MAX_VALUE_BYTES)
     throw new HearsayError('ERR_TOO_LARGE', `the ${kind} has ${body.length} bytes, but the limit is ${MAX_VALUE_BYTES}`)
   const bytes = new Uint8Array(1 + body.length)
@@ -53,11 +57,7 @@ export function encode(codec: Codec<unknown>, value: unknown, kind: 'request' | 
 }
 
 /** Reverses {@link encode}. @throws {HearsayError} `ERR_UNDECODABLE` */
-export function decode(codec: Codec<unknown>, bytes: Uint8Array): unknown {
-  try {
-    return bytes[0] === 1 ? codec.decode(bytes.subarray(1)) : undefined
-  } catch (cause) {
-    const message = 'a value from another member cannot be decoded: use the same codec on all members of the ring'
-    throw new HearsayError('ERR_UNDECODABLE', message, { cause })
-  }
+export function decode({ codecs }: Codecs, bytes: Uint8Array, kind: Part): unknown {
+  if (bytes[0] !== 1 && !(codecs[kind] instanceof SchemaCodec)) return undefined
+  return decodeValue(codecs[kind], bytes.subarray(1), `the ${kind} from another member of the ring`)
 }

@@ -1,15 +1,47 @@
+import type { CallCodec, CallInput, CallValue } from './call-codec.ts'
+
+import type { Handle } from '../../plugin-api/handle.ts'
+
 /** The methods that the rpc plugin adds to a node. */
 export interface RpcApi {
   /**
-   * Registers the handler for a method that members call with {@link request}. Handlers run concurrently.
+   * Registers the handler for a method whose values have the types that you name. They are not checked at run time.
+   *
+   * @example
+   * node.handle<number[], number>('sum', (terms) => terms.reduce((a, b) => a + b, 0), { codec: 'json' })
+   */
+  handle<Request = unknown, Response = unknown>(
+    method: string,
+    handler: RequestHandler<Request, Response>,
+    options: HandlerOptions<'json' | 'structured'> & { readonly codec: unknown },
+  ): Handle
+  /**
+   * Registers the handler for a method that members call with {@link request}. Handlers run concurrently. If the codec
+   * rejects a request, the handler does not run, and the caller gets a `RemoteError` with the code `ERR_UNDECODABLE`.
    *
    * @param method - 1 to 128 bytes of UTF-8.
-   * @returns A function that removes the handler. Requests that are running finish.
-   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid name, or if the method already has a handler; `ERR_CLOSED`.
+   * @returns A handle whose `close()` removes the handler, and waits for the requests that are running.
+   * @throws {HearsayError} `ERR_BUSY` if the method already has a handler; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
-   * node.handle('echo', (payload, { from }) => `${from} said ${Buffer.from(payload).toString()}`)
+   * node.handle('greet', (text, { from }) => `${from} said ${text}`, { codec: 'text' })
    */
-  handle(method: string, handler: RequestHandler): () => void
+  handle<const C extends CallCodec = 'bytes'>(
+    method: string,
+    handler: RequestHandler<CallValue<NoInfer<C>, 'request'>, CallInput<NoInfer<C>, 'response'>>,
+    options?: HandlerOptions<C>,
+  ): Handle
+  /**
+   * Calls a method whose values have the types that you name. They are not checked at run time.
+   *
+   * @example
+   * const terms = await node.request<number[], number[]>('db-1', 'echo', [1, 2], { codec: 'json' })
+   */
+  request<Request = unknown, Response = unknown>(
+    member: string | { readonly name: string },
+    method: string,
+    request: Request,
+    options: RequestOptions & { readonly codec: 'json' | 'structured' },
+  ): Promise<Response>
   /**
    * Calls a method on one member, which may be this node, and resolves with the response.
    *
@@ -17,29 +49,38 @@ export interface RpcApi {
    * `ERR_CLOSED`, it may or may not have run.
    *
    * @param member - A member or its name.
-   * @param payload - A string (sent as UTF-8) or bytes, at most 16 MiB. Default: empty.
+   * @param request - A value for the handler's `codec`, at most 16 MiB when encoded. By default, a string (sent as UTF-8),
+   *   bytes or nothing.
    * @throws {RemoteError} If the handler throws. The error keeps its `code` and `message`.
    * @throws {HearsayError} `ERR_NO_SUCH_MEMBER`; `ERR_UNAVAILABLE` if the member is down or unreachable;
    *   `ERR_UNSUPPORTED` if it is not a hearsay node; `ERR_NO_HANDLER`; `ERR_BUSY` if it is running too many requests;
    *   `ERR_MEMBER_LOST` if it fails, restarts or disconnects during the request; `ERR_TIMEOUT`; `ERR_TOO_LARGE`;
-   *   `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   *   `ERR_UNDECODABLE` if the codec rejects the response; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
-   * const response = await node.request('db-1', 'echo', 'hello', { timeoutMs: 2000 })
-   * console.log(Buffer.from(response).toString())
+   * const response = await node.request('db-1', 'echo', 'hello', { codec: 'text', timeoutMs: 2000 })
+   * console.log(response.toUpperCase())
    */
-  request(
+  request<const C extends CallCodec = 'bytes'>(
     member: string | { readonly name: string },
     method: string,
-    payload?: string | Uint8Array,
-    options?: RequestOptions,
-  ): Promise<Uint8Array>
+    request?: CallInput<NoInfer<C>, 'request'>,
+    options?: RequestOptions & { readonly codec?: C | undefined },
+  ): Promise<CallValue<C, 'response'>>
 }
 
-/** Handles a request. The response is a string (sent as UTF-8), bytes or nothing, and at most 16 MiB. */
-export type RequestHandler = (payload: Uint8Array, context: RequestContext) => HandlerResult | Promise<HandlerResult>
+/** Handles a request. The response is at most 16 MiB. By default, it is a string (sent as UTF-8), bytes or nothing. */
+export type RequestHandler<Request = Uint8Array, Response = string | Uint8Array | void> = (
+  request: Request,
+  context: RequestContext,
+) => Response | Promise<Response>
 
-/** The response of a {@link RequestHandler}. */
-export type HandlerResult = string | Uint8Array | undefined | void
+/** Options for `node.handle()`. */
+export interface HandlerOptions<C extends CallCodec = CallCodec> {
+  /** Converts requests and responses. Callers must use the same. Default: `'bytes'`. */
+  readonly codec?: C | undefined
+  /** Closes the handler when aborted. */
+  readonly signal?: AbortSignal | undefined
+}
 
 /** The details of a request that is being handled. */
 export interface RequestContext {
@@ -52,9 +93,9 @@ export interface RequestContext {
 /** Options for `node.request()`. */
 export interface RequestOptions {
   /** Rejects the request with `ERR_ABORTED`, and aborts the handler's signal. */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
   /** How long to wait for the response, in milliseconds, including the time to connect and send. Default: 30000. */
-  readonly timeoutMs?: number
+  readonly timeoutMs?: number | undefined
 }
 
 /** The rpc part of `node.stats()`. */

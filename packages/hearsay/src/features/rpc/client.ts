@@ -1,4 +1,4 @@
-import { checkOptions, HearsayError, WAIT_RULES } from 'hearsay-common'
+import { HearsayError } from 'hearsay-common'
 import type { PeerId, TimerId } from '../../core/env.ts'
 import type { ProtocolStatus } from '../../node/api.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
@@ -48,7 +48,7 @@ export class RpcClient {
   }
 
   request(member: string, method: string, payload: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
-    const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions(options, WAIT_RULES)
+    const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options
     if (signal?.aborted === true) throw aborted(signal)
     const peer = this.#peerOf(member)
     const id = (this.#lastId = (this.#lastId % MAX_INT) + 1)

@@ -1,8 +1,11 @@
-import { badOption, utf8Length } from 'hearsay-common'
+import { badOption, checkName, checkOptions, type Rules, WAIT_RULES } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { Plugin } from '../../node/plugin.ts'
+import { CODEC } from '../../plugin-api/codec.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'
-import type { RpcApi, RpcStats } from './api.ts'
+import type { Handle } from '../../plugin-api/handle.ts'
+import type { HandlerOptions, RequestHandler, RequestOptions, RpcApi, RpcStats } from './api.ts'
+import { type CallCodec, openHandler, resolveCallCodec } from './call-codec.ts'
 import { RpcClient } from './client.ts'
 import { Outbox } from './outbox.ts'
 import { RPC_PROTOCOL, RPC_TAGS, RpcLayer } from './protocol.ts'
@@ -10,6 +13,7 @@ import { RecentResponses } from './recent-responses.ts'
 import { checkedPayload, RpcServer } from './server.ts'
 
 export {
+  type HandlerOptions,
   RemoteError,
   type RequestContext,
   type RequestHandler,
@@ -17,8 +21,20 @@ export {
   type RpcApi,
   type RpcStats,
 } from './api.ts'
+export {
+  type CallCodec,
+  type CallInput,
+  type CallValue,
+  hasParts,
+  openHandler,
+  resolveCallCodec,
+} from './call-codec.ts'
 export { checkedPayload, describeError } from './server.ts'
 
+type CallOptions = RequestOptions & { readonly codec?: CallCodec | undefined }
+
+const REQUEST_RULES: Rules<CallOptions> = { ...WAIT_RULES, codec: CODEC }
+const BYTES = resolveCallCodec()
 const MEMBER_GONE = 'the member failed, left or restarted'
 
 /**
@@ -92,16 +108,23 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
         return { rpc: { requests, failed, pending, handled: server.handled, running: server.running } }
       })
 
-      return {
-        handle(method, handler) {
-          context.assertOpen()
-          return server.handle(checkMethod(method), handler)
-        },
-        async request(member, method, payload = '', options = {}) {
-          context.assertOpen()
-          return client.request(nameOf(member), checkMethod(method), checkedPayload(payload, 'request'), options)
-        },
+      const handle = (name: string, handler: RequestHandler<never, unknown>, options: HandlerOptions = {}): Handle =>
+        openHandler(context, name, handler, options, (onRequest) => server.handle(name, onRequest))
+      const request = async (
+        member: unknown,
+        method: string,
+        value?: unknown,
+        options: CallOptions = {},
+      ): Promise<unknown> => {
+        context.assertOpen()
+        const { codec, ...limits } = checkOptions(options, REQUEST_RULES)
+        const codecs = codec === undefined ? BYTES : resolveCallCodec(codec)
+        const payload = checkedPayload(codecs.request.encode(value), 'request')
+        return codecs.response.decode(
+          await client.request(nameOf(member), checkName('method', method), payload, limits),
+        )
       }
+      return { handle, request } as RpcApi
     },
   }
 }
@@ -110,9 +133,4 @@ function nameOf(member: unknown): string {
   const name: unknown = typeof member === 'object' ? Reflect.get(member ?? {}, 'name') : member
   if (typeof name === 'string') return name
   throw badOption('the first argument of request() must be a member or its name')
-}
-
-function checkMethod(method: unknown): string {
-  if (typeof method === 'string' && method !== '' && utf8Length(method) <= 128) return method
-  throw badOption('a method name must be a string of 1 to 128 bytes')
 }

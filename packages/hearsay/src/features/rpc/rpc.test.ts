@@ -11,7 +11,7 @@ async function pair(options: VirtualNetworkOptions = {}): Promise<[VirtualNetwor
   const net = virtualNetwork(options)
   const a = await net.createNode({ name: 'a' })
   const b = await net.createNode({ name: 'b', join: 'a' })
-  await net.settle(b.ready)
+  await net.settle(b.ready())
   b.handle('echo', (payload) => payload)
   return [net, a, b]
 }
@@ -103,8 +103,7 @@ describe('rpc', () => {
   it('rejects promptly, each with its own code, for an unknown member, a missing handler and a crash', async () => {
     const [net, a, b] = await pair()
     expect(await codeOf(net, a.request('c', 'echo'))).toBe('ERR_NO_SUCH_MEMBER')
-    const remove = b.handle('temporary', () => '')
-    remove()
+    await b.handle('temporary', () => '').close()
     expect(await codeOf(net, a.request('b', 'temporary'))).toBe('ERR_NO_HANDLER')
     const signals = hang(b)
     const interrupted = a.request('b', 'hang')

@@ -1,4 +1,4 @@
-import { badOption, HearsayError, isUint8Array, payloadBytes } from 'hearsay-common'
+import { HearsayError, payloadBytes } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { RequestContext, RequestHandler } from './api.ts'
 import type { Outbox } from './outbox.ts'
@@ -10,6 +10,7 @@ const MAX_RUNNING_BYTES = 16 * MAX_PAYLOAD_BYTES
 /** A remote error's message and code are cut to this many characters. */
 const MAX_ERROR_LENGTH = 4096
 
+type BytesHandler = RequestHandler<Uint8Array, Uint8Array>
 type Request = Extract<RpcMessage, { readonly tag: typeof RPC_TAGS.request }>
 
 /** A request whose handler has not finished. */
@@ -50,7 +51,7 @@ export class RpcServer {
   readonly #outbox: Outbox
   readonly #onOverload: () => void
   readonly #onResponse: (peer: PeerId, method: string) => void
-  readonly #handlers = new Map<string, RequestHandler>()
+  readonly #handlers = new Map<string, BytesHandler>()
   readonly #callers = new Map<PeerId, Caller>()
   #onIdle: (() => void) | undefined
   #isLeaving = false
@@ -79,15 +80,11 @@ export class RpcServer {
     )
   }
 
-  handle(method: string, handler: RequestHandler): () => void {
-    if (typeof handler !== 'function') throw badOption(`the handler for "${method}" must be a function`)
-    if (this.#handlers.has(method)) throw badOption(`method "${method}" already has a handler: remove that one first`)
+  handle(method: string, handler: BytesHandler): () => void {
+    if (this.#handlers.has(method))
+      throw new HearsayError('ERR_BUSY', `method "${method}" already has a handler: close that one first`)
     this.#handlers.set(method, handler)
-    let isRemoved = false
-    return () => {
-      if (!isRemoved) this.#handlers.delete(method)
-      isRemoved = true
-    }
+    return () => void this.#handlers.delete(method)
   }
 
   onRequest(peer: PeerId, from: string, request: Request): void {
@@ -137,10 +134,10 @@ export class RpcServer {
     for (const peer of [...this.#callers.keys()]) this.onLost(peer, 'the node was closed')
   }
 
-  async #run(peer: PeerId, { id, payload }: Request, handler: RequestHandler, running: RunningRequest): Promise<void> {
+  async #run(peer: PeerId, { id, payload }: Request, handler: BytesHandler, running: RunningRequest): Promise<void> {
     let response: RpcMessage
     try {
-      response = { tag: RPC_TAGS.response, id, payload: responseBytes(await handler(payload, running)) }
+      response = { tag: RPC_TAGS.response, id, payload: checkedPayload(await handler(payload, running), 'response') }
     } catch (error) {
       response = { tag: RPC_TAGS.failure, id, ...describeError(error), isFromHandler: true }
     }
@@ -184,11 +181,6 @@ export function checkedPayload(payload: string | Uint8Array, kind: 'request' | '
   if (bytes.length <= MAX_PAYLOAD_BYTES) return bytes
   const message = `${kind} of ${bytes.length} bytes exceeds the limit of ${MAX_PAYLOAD_BYTES}: use node.share() instead`
   throw new HearsayError('ERR_TOO_LARGE', message)
-}
-
-function responseBytes(result: unknown = ''): Uint8Array {
-  if (typeof result === 'string' || isUint8Array(result)) return checkedPayload(result, 'response')
-  throw new TypeError('the handler must return a string, a Uint8Array or nothing: use JSON.stringify for other values')
 }
 
 /** Accepts anything, because a handler can throw anything. */

@@ -24,7 +24,7 @@ export class EventSender {
   constructor(context: Context) {
     this.#context = context
     this.#state = new DrainState(context, (drain) => this.#drain(drain))
-    context.hook('start', () => void context.node.ready.then(() => this.#release()))
+    context.hook('start', () => void context.joined.then(() => this.#release()))
   }
 
   /**
@@ -39,7 +39,7 @@ export class EventSender {
     if (this.#held.length >= settings.serf.eventBuffer)
       throw new HearsayError(
         'ERR_BUSY',
-        `${this.#held.length} events are waiting for the node to join: await node.ready`,
+        `${this.#held.length} events are waiting for the node to join: await node.ready()`,
       )
     this.#held.push({ name, payload: payload.slice(), coalesce })
     return run(() => layer.deliverEvent(name, payload, coalesce))

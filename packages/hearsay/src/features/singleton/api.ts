@@ -1,7 +1,6 @@
-import type { EventEmitter } from 'events'
 import type { Member } from '../../node/api.ts'
+import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
 import type { RingOptions } from '../ring/index.ts'
-import type { RequestOptions } from '../rpc/index.ts'
 import type { StrongStore } from '../strong-store/index.ts'
 
 /** The method that the singleton plugin adds to a node. */
@@ -11,7 +10,7 @@ export interface SingletonApi {
    * expire, unless the process is paused. Pass its `fencingToken` with each write, so that the writes of a paused owner
    * can be refused.
    *
-   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY`, `ERR_BAD_OPTION`, `ERR_ABORTED` or `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [singleton()] })
    * const store = etcdStore({ endpoints: ['http://127.0.0.1:2379'] })
@@ -26,8 +25,7 @@ export interface SingletonApi {
    * when it resumes.
    *
    * @param name - 1 to 100 bytes of UTF-8.
-   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option, or if this node already has the singleton;
-   *   `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY` if this node already has the singleton; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [singleton()] })
    * node.singleton('reports', ({ signal }) => {
@@ -57,29 +55,35 @@ export type SingletonTask<Token = number | undefined> = (context: {
 export interface SingletonOptions extends Pick<RingOptions, 'tags' | 'requireQuorum'> {
   /** How long to wait for the previous run to finish after its signal was aborted, in milliseconds. Default: 10000. */
   readonly handoffTimeoutMs?: number | undefined
+  /** Closes the singleton when aborted. */
+  readonly signal?: AbortSignal | undefined
 }
 
 /** Options for `node.singleton()` in strict mode. All members must use the same store. */
-export interface StrictSingletonOptions extends Pick<SingletonOptions, 'handoffTimeoutMs'> {
+export interface StrictSingletonOptions extends Pick<SingletonOptions, 'handoffTimeoutMs' | 'signal'> {
   /** From `etcdStore()`, or the `node.strongStore` of `embeddedStore()`. While it is unavailable, the task does not run. */
   readonly store: StrongStore
   /** How long the other members wait for an owner that has died, in milliseconds. At least 1000. Default: 10000. */
   readonly leaseTtlMs?: number | undefined
 }
 
-/** This node's part in a singleton. */
-export interface Singleton extends EventEmitter<SingletonEvents>, AsyncDisposable {
-  readonly name: string
+/**
+ * This node's part in a singleton.
+ *
+ * `ready()` resolves when this node has learned who the {@link owner} is, or that there is none. `close()` stops the task
+ * if it runs here, waits for it (by default for `handoffTimeoutMs`), and leaves it to the other members.
+ */
+export interface Singleton extends Handle<SingletonEvents> {
   /** Whether the task has been started on this node, and its signal has not been aborted. */
   readonly isRunning: boolean
   /** Returns the member that runs the task or is about to, as far as this node knows. Undefined if there is none. */
   owner(): Member | undefined
-  /** Stops the task if it runs here, waits for it for `timeoutMs` (default: `handoffTimeoutMs`), and leaves it to the other members. */
-  close(options?: RequestOptions): Promise<void>
 }
 
 /** The events of a singleton. */
-export interface SingletonEvents {
+export interface SingletonEvents extends HandleEvents {
+  /** The singleton has another owner, or none. */
+  change: [owner: Member | undefined]
   /** The task is about to start on this node. */
   start: []
   /** The task's signal was aborted, for this reason. */

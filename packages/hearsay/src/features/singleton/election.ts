@@ -1,3 +1,4 @@
+import type { ReadyCheck } from 'hearsay-common/io'
 import type { Member } from '../../node/api.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 
@@ -17,6 +18,8 @@ export interface Election {
   onChange(listener: () => void): void
   /** Called after each change while the task runs. */
   reassert?(): void
+  /** Returns what the singleton's `ready()` waits for. */
+  readyCheck(): ReadyCheck
   claim(): Promise<Term | undefined>
   owner(): Member | undefined
   /** Gives up the ownership, and resolves to whether the term was released in time. */

@@ -1,6 +1,7 @@
-import { badOption, checkName, checkNoOptions, checkOptions, type Rules, STRING_RECORD, TIMEOUT } from 'hearsay-common'
+import { badOption, checkNoOptions, type Rules, SIGNAL, STRING_RECORD, TIMEOUT } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
-import { ring } from '../ring/index.ts'
+import { alreadyOpen, checkOpening } from '../../plugin-api/handle.ts'
+import { type OpenRing, ring } from '../ring/index.ts'
 import { LEASE_TTL } from '../strong-store/index.ts'
 import type { SingletonApi, SingletonOptions, SingletonTask, StrictSingletonOptions } from './api.ts'
 import { LeaseElection } from './lease-election.ts'
@@ -9,7 +10,10 @@ import { SingletonRunner } from './runner.ts'
 
 export type * from './api.ts'
 
-const RULES: Rules<SingletonOptions & StrictSingletonOptions> = {
+type AnyOptions = SingletonOptions & Partial<StrictSingletonOptions>
+
+const RULES: Rules<AnyOptions> = {
+  signal: SIGNAL,
   tags: STRING_RECORD,
   requireQuorum: 'boolean',
   handoffTimeoutMs: TIMEOUT,
@@ -41,18 +45,29 @@ export function singleton(...none: []): Plugin<SingletonApi> {
       })
       return {
         singleton(name: string, task: SingletonTask<never>, options: SingletonOptions | StrictSingletonOptions = {}) {
-          checkName('singleton', name, 100)
+          checkOpening<AnyOptions>(context, { kind: 'singleton', name, maxBytes: 100 }, options, RULES)
           if (typeof task !== 'function') throw badOption(`the task of singleton "${name}" must be a function`)
-          const isStrict = isStrictMode(checkOptions(options, RULES))
-          if (runners.has(name)) throw badOption(`singleton "${name}" already exists on this node: close it first`)
-          const { handoffTimeoutMs = 10_000 } = options
+          const isStrict = isStrictMode(options)
+          if (runners.has(name)) throw alreadyOpen('singleton', name)
+          const { handoffTimeoutMs = 10_000, signal, ...rest } = options
           const election = isStrict
             ? new LeaseElection(context, name, { ...(options as StrictSingletonOptions), handoffTimeoutMs })
-            : ringElection(rings.ring(`singleton:${name}`, { ...options, handoffTimeoutMs }), name, context.node.name)
-          const runner = new SingletonRunner(context, name, election, task as SingletonTask, handoffTimeoutMs, () => {
-            runners.delete(name)
-            strict.delete(runner)
-          })
+            : ringElection(
+                rings.ring(`singleton:${name}`, { ...rest, handoffTimeoutMs }) as OpenRing,
+                name,
+                context.node.name,
+              )
+          const runner = new SingletonRunner(
+            context,
+            name,
+            election,
+            task as SingletonTask,
+            { handoffTimeoutMs, signal },
+            () => {
+              runners.delete(name)
+              strict.delete(runner)
+            },
+          )
           if (isStrict) strict.add(runner)
           runners.set(name, runner)
           return runner
@@ -63,7 +78,7 @@ export function singleton(...none: []): Plugin<SingletonApi> {
 }
 
 /** Returns whether the options select strict mode. */
-function isStrictMode(options: SingletonOptions & Partial<StrictSingletonOptions>): boolean {
+function isStrictMode(options: AnyOptions): boolean {
   const { store, tags, requireQuorum } = options
   if (!('store' in options || 'leaseTtlMs' in options)) return false
   // A store that is undefined by mistake must not silently give up the guarantees.

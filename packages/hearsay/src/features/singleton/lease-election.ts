@@ -1,7 +1,8 @@
-import { checkOptions, decodeUtf8, encodeUtf8, errorMessage, HearsayError, WAIT_RULES } from 'hearsay-common'
-import { Waiters } from 'hearsay-common/io'
+import { decodeUtf8, encodeUtf8, errorMessage, HearsayError } from 'hearsay-common'
+import { type ReadyCheck, Waiters } from 'hearsay-common/io'
 import type { Member } from '../../node/api.ts'
 import type { Context } from '../../plugin-api/context.ts'
+import { subjectOf } from '../../plugin-api/handle.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 import type { StrongEntry, StrongLease, StrongStore } from '../strong-store/index.ts'
 import type { StrictSingletonOptions } from './api.ts'
@@ -37,7 +38,6 @@ export class LeaseElection implements Election {
   #isClosing = false
 
   constructor(context: Context, name: string, options: StrictSingletonOptions & { readonly handoffTimeoutMs: number }) {
-    context.assertOpen()
     this.#context = context
     this.#name = name
     this.#key = `singleton/${name}`
@@ -66,6 +66,13 @@ export class LeaseElection implements Election {
     return this.isOwner ? node.member(node.name) : entry && node.member(decodeUtf8(entry.value))
   }
 
+  readyCheck(): ReadyCheck {
+    return {
+      catchUp: (signal) => this.#waiters.wait(() => this.#seen, { signal }),
+      describeWait: () => 'its strong store has not responded',
+    }
+  }
+
   async claim(): Promise<Term | undefined> {
     const { host, node } = this.#context
     const { signal } = this.#stop
@@ -92,7 +99,6 @@ export class LeaseElection implements Election {
   }
 
   async close(options: RequestOptions): Promise<boolean> {
-    checkOptions(options, WAIT_RULES)
     this.#isClosing = true
     this.#changed()
     const limits = { signal: options.signal, timeoutMs: options.timeoutMs ?? this.#handoffTimeoutMs }
@@ -182,6 +188,6 @@ export class LeaseElection implements Election {
   #warn(problem: string, cause: unknown): void {
     if (this.#stop.signal.aborted) return
     const message = `singleton "${this.#name}" ${problem}: ${errorMessage(cause)}`
-    this.#context.warn({ code: 'ERR_SINGLETON_LEASE', message, peer: `singleton ${this.#name}` })
+    this.#context.warn({ code: 'ERR_SINGLETON_LEASE', message, subject: subjectOf('singleton', this.#name) })
   }
 }

@@ -1,18 +1,17 @@
-import { EventEmitter } from 'events'
 import { errorMessage, HearsayError } from 'hearsay-common'
-import { safely, Waiters } from 'hearsay-common/io'
+import { type ReadyCheck, Waiters } from 'hearsay-common/io'
 import type { Member } from '../../node/api.ts'
+import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
 import type { Context } from '../../plugin-api/context.ts'
-import type { RequestOptions } from '../rpc/index.ts'
-import type { Singleton, SingletonEvents, SingletonTask } from './api.ts'
+import { Handle, handleContext } from '../../plugin-api/handle.ts'
+import type { Singleton, SingletonEvents, SingletonOptions, SingletonTask } from './api.ts'
 import type { Election } from './election.ts'
 
 const MIN_BACKOFF_MS = 1000
 const MAX_BACKOFF_MS = 30_000
 
 /** Runs a task while this node is the winner of an election. */
-export class SingletonRunner extends EventEmitter<SingletonEvents> implements Singleton {
-  readonly name: string
+export class SingletonRunner extends Handle<SingletonEvents> implements Singleton {
   readonly #context: Context
   readonly #election: Election
   readonly #task: SingletonTask
@@ -20,6 +19,7 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
   readonly #onStop: () => void
   readonly #waiters: Waiters
   #running: AbortController | undefined
+  #ownerName: string | undefined
   #isStopped = false
 
   constructor(
@@ -27,15 +27,14 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
     name: string,
     election: Election,
     task: SingletonTask,
-    timeoutMs: number,
+    { handoffTimeoutMs, signal }: Pick<SingletonOptions, 'signal'> & { readonly handoffTimeoutMs: number },
     onStop: () => void,
   ) {
-    super()
-    this.name = name
-    this.#context = context
+    super(context, 'singleton', name, signal)
+    this.#context = handleContext(context, 'singleton', name)
     this.#election = election
     this.#task = task
-    this.#timeoutMs = timeoutMs
+    this.#timeoutMs = handoffTimeoutMs
     this.#onStop = onStop
     this.#waiters = new Waiters(context.host)
     election.onChange(() => {
@@ -43,6 +42,7 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
         this.#abort(new HearsayError('ERR_ABORTED', `this node no longer owns singleton "${name}"`))
       else if (this.isRunning) election.reassert?.()
       this.#waiters.notify()
+      this.#emitChange()
     })
     this.#loop().catch(() => {}) // it ends when the waiters are closed
   }
@@ -56,24 +56,29 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
     return this.#isStopped ? undefined : this.#election.owner()
   }
 
-  async close(options: RequestOptions = {}): Promise<void> {
-    if (!(await this.#election.close(options)) && !this.#isStopped) this.#warnOfOverlap()
-    this.stop()
+  protected override readyCheck(): ReadyCheck {
+    return this.#election.readyCheck()
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close()
+  protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
+    const isOverlapping = !this.#isStopped && !(await this.#election.close(options)) && !this.#isStopped
+    if (isOverlapping) this.#warnOfOverlap()
+    this.stop()
+    return isOverlapping
+      ? [{ kind: 'singleton', name: this.name, reason: 'timeout', isOnDisk: false, message: this.#overlap }]
+      : []
   }
 
   /** Aborts the task for good, without waiting for it. */
   stop(): void {
     if (this.#isStopped) return
-    const error = new HearsayError('ERR_CLOSED', `singleton "${this.name}" was closed`)
+    const error = this.closedError()
     this.#isStopped = true
     this.#onStop()
     this.#election.stop?.()
     this.#waiters.close(error)
     this.#abort(error)
+    void this.close()
   }
 
   async #loop(): Promise<void> {
@@ -90,7 +95,7 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
       if (failure === undefined || host.now() - startedAt > MAX_BACKOFF_MS) backoffMs = MIN_BACKOFF_MS
       if (failure === undefined) continue
       const message = `the task of singleton "${this.name}" failed, and restarts in ${backoffMs} ms: ${errorMessage(failure.cause)}`
-      warn({ code: 'ERR_SINGLETON_FAILED', message, peer: `singleton ${this.name}`, cause: failure.cause })
+      warn({ code: 'ERR_SINGLETON_FAILED', message, cause: failure.cause })
       await this.#waiters.sleep(backoffMs)
       backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)
     }
@@ -101,7 +106,7 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
     if (this.#isStopped || !this.#election.isOwner) return undefined
     const { signal } = (this.#running = new AbortController())
     const run: { isSettled: boolean; failure?: HearsayError } = { isSettled: false }
-    safely(() => this.emit('start'))
+    this.dispatch('start')
     void (async () => {
       try {
         if (!signal.aborted) await this.#task({ signal, fencingToken })
@@ -119,9 +124,20 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
     return run.failure
   }
 
+  get #overlap(): string {
+    return `the task of singleton "${this.name}" has not stopped in time after its signal was aborted, and may overlap with the next run`
+  }
+
   #warnOfOverlap(): void {
-    const message = `the task of singleton "${this.name}" has not stopped in time after its signal was aborted, and may overlap with the next run`
-    this.#context.warn({ code: 'ERR_HANDOFF_TIMEOUT', message, peer: `singleton ${this.name}` })
+    this.#context.warn({ code: 'ERR_HANDOFF_TIMEOUT', message: this.#overlap })
+  }
+
+  #emitChange(): void {
+    if (this.isClosed) return
+    const owner = this.owner()
+    if (owner?.name === this.#ownerName) return
+    this.#ownerName = owner?.name
+    this.dispatch('change', owner)
   }
 
   #abort(reason: HearsayError): void {
@@ -129,6 +145,6 @@ export class SingletonRunner extends EventEmitter<SingletonEvents> implements Si
     if (running === undefined) return
     this.#running = undefined
     running.abort(reason)
-    safely(() => this.emit('stop', reason))
+    this.dispatch('stop', reason)
   }
 }

@@ -19,6 +19,8 @@ export interface BackupOptions {
   readonly force?: boolean | undefined
   /** Stops the operation when aborted. */
   readonly signal?: AbortSignal | undefined
+  /** Stops the operation with `ERR_TIMEOUT` after this many milliseconds. Default: no limit. */
+  readonly timeoutMs?: number | undefined
   /** Called after each step of up to 1,024 records. An exception stops the operation. */
   readonly onProgress?: ((progress: BackupProgress) => void) | undefined
 }

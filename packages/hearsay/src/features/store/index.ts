@@ -1,6 +1,6 @@
 import { checkNoOptions } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
-import type { Codec } from '../../plugin-api/codec.ts'
+import type { TypedCodec } from '../../plugin-api/codec.ts'
 import type { ReplicatedStore } from './replicated-store.ts'
 import type { OpenStoreOptions, StoreInfo } from './store-api.ts'
 import { StoreRegistry } from './store-registry.ts'
@@ -32,7 +32,7 @@ export interface StoreApi {
    */
   store<T = unknown>(
     name: string,
-    options: OpenStoreOptions<T> & { readonly codec: 'json' | 'structured' | Codec<T> },
+    options: OpenStoreOptions<T> & { readonly codec: TypedCodec<T> },
   ): Promise<ReplicatedStore<T>>
   /**
    * Opens an eventually consistent key-value store. Every node that opens it holds a full replica and accepts writes.

@@ -1,9 +1,9 @@
 import { badOption, DecodeError, HearsayError, sameBytes } from 'hearsay-common'
+import { Waiters } from 'hearsay-common/io'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { UnconfirmedState } from '../../node/leave.ts'
 import { encodeValue } from '../../plugin-api/codec.ts'
 import { type Context, nameOf } from '../../plugin-api/context.ts'
-import { PendingOperations } from '../../plugin-api/pending-operations.ts'
 import { Turn } from '../../plugin-api/turn.ts'
 import type { PartitionApi } from '../partition/index.ts'
 import { AsyncStorageAdapter } from './async-storage-adapter.ts'
@@ -54,7 +54,7 @@ export class OpenStore<T> {
   readonly multiplexed: MultiplexedStore
   readonly replica: StoreReplica
   /** Operations that end when the handle closes. */
-  readonly pending: PendingOperations
+  readonly pending: Waiters
   /** Resolves when the replica is closed and its folder is unlocked. */
   readonly released: Promise<void>
   readonly #services: StoreServices
@@ -98,7 +98,7 @@ export class OpenStore<T> {
     this.#options = options
     this.#storage = storage
     this.#turn = new Turn(host, Number.POSITIVE_INFINITY)
-    this.pending = new PendingOperations(host)
+    this.pending = new Waiters(host)
     this.released = new Promise((resolve) => (this.#resolveReleased = resolve))
     this.multiplexed = context.run(() => multiplexer.open(name, setup, options.settings))
     this.replica = this.multiplexed.replica
@@ -160,7 +160,7 @@ export class OpenStore<T> {
       return action()
     } catch (error) {
       if (!(error instanceof HearsayError && error.code === 'ERR_UNDECODABLE')) throw error
-      this.context.warn({ code: error.code, message: `store "${this.name}": ${error.message}`, peer: this.name })
+      this.context.warn({ code: error.code, message: `store "${this.name}": ${error.message}`, subject: this.subject })
       return undefined
     }
   }
@@ -378,7 +378,7 @@ export class OpenStore<T> {
   }
 
   #closedError(): HearsayError {
-    return new HearsayError('ERR_CLOSED', `the store "${this.name}" is closed`)
+    return new HearsayError('ERR_CLOSED', `${this.subject} is closed`)
   }
 }
 

@@ -1,6 +1,9 @@
 import { checkOptions, checkString, HearsayError, SIGNAL, WAIT_RULES } from 'hearsay-common'
-import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type LeaveResult } from '../../node/leave.ts'
-import { awaitReady } from '../../plugin-api/ready.ts'
+import { type ReadyCheck, type WaitOptions, withWaitLimits } from 'hearsay-common/io'
+import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
+import { Handle } from '../../plugin-api/handle.ts'
+import type { Encodable } from '../../plugin-api/codec.ts'
+import { replicaCheck } from '../../plugin-api/ready.ts'
 import type {
   BackupOptions,
   BackupReader,
@@ -12,11 +15,11 @@ import type {
 import type { OpenStore } from './open-store.ts'
 import type {
   StoreDifference,
+  StoreEvents,
   StoredChange,
   StoredEntry,
   StoredWrite,
   StoredWriteOptions,
-  StoreInput,
   WatchOptions,
   WriteAckOptions,
 } from './store-api.ts'
@@ -34,32 +37,29 @@ import { validateAckOptions, validateSet, validateWrites } from './validate-opti
  * pushed to peers when it is durable locally, and reaches the remaining nodes through anti-entropy (Demers et al.,
  * "Epidemic algorithms for replicated database maintenance", PODC 1987).
  *
+ * `ready()` resolves when this node has joined the cluster and synced with a complete replica, or has heard from every
+ * member that may have one. Its default timeout is extended for as long as records keep arriving. It rejects with
+ * `ERR_NOT_CAUGHT_UP` if the only complete replica crashed during the sync and has not returned within 30 seconds, and with
+ * `ERR_FILE` after a storage failure. `close()` waits until a peer confirms that it has all records.
+ *
  * @typeParam T - The type of the values, as determined by the `codec` option.
  * @example
  * const store = await node.store('inventory')
  * await store.set('apples', '12')
  * store.get('apples')?.text // '12'
  */
-export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
-  readonly name: string
+export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
   /** The keys that this replica has set aside because they may have been deleted. It is normally empty. */
   readonly quarantine: StoreQuarantine<T>
   readonly #store: OpenStore<T>
-  #closing: Promise<LeaveResult> | undefined
+  #isWatching = false
 
   /** @internal Use `node.store`. */
   constructor(store: OpenStore<T>, signal: AbortSignal | undefined) {
-    const onAbort = (): void => void this.close().catch(() => {})
-    this.name = store.name
+    super(store.context, 'store', store.name, signal)
     this.quarantine = new StoreQuarantine(store)
     this.#store = store
-    signal?.addEventListener('abort', onAbort, { once: true })
-    store.onClose(() => signal?.removeEventListener('abort', onAbort))
-  }
-
-  /** Whether the store or its node has been closed. A closed store rejects reads and writes. */
-  get isClosed(): boolean {
-    return this.#store.isClosed
+    store.onClose(() => void this.close().catch(() => {}))
   }
 
   /** The number of keys that have a value. */
@@ -126,7 +126,7 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
    * @example
    * await store.set('sessions/42', 'alice', { ttlMs: 60_000, replicas: 2 })
    */
-  async set(key: string, value: StoreInput<T>, options?: StoredWriteOptions): Promise<void> {
+  async set(key: string, value: Encodable<T>, options?: StoredWriteOptions): Promise<void> {
     validateSet(key, value, options)
     await this.#store.write(this.#store.replica, [{ key, value, ttlMs: options?.ttlMs, seen: options?.seen }], options)
   }
@@ -185,15 +185,18 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
    *
    * @returns How the two replicas differed. Writes that were still in flight may be included.
    * @throws {HearsayError} `ERR_BAD_OPTION` if the member is unknown; `ERR_UNAVAILABLE` if it does not respond;
-   *   `ERR_FILE` after a storage failure; `ERR_ABORTED`; `ERR_CLOSED`.
+   *   `ERR_FILE` after a storage failure; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const { keys } = await store.compare('web-2')
    */
-  async compare(member: string, options: Pick<WatchOptions, 'signal'> = {}): Promise<StoreDifference> {
+  async compare(member: string, options: WaitOptions = {}): Promise<StoreDifference> {
     checkString('a member name', member)
-    const { signal } = checkOptions(options, { signal: SIGNAL })
-    this.#store.assertOpen()
-    return this.#store.pending.run(() => this.#store.compare(member), signal)
+    checkOptions(options, WAIT_RULES)
+    const store = this.#store
+    store.assertOpen()
+    return withWaitLimits(store.context.host, 'compare()', options, (signal) =>
+      store.pending.run(() => store.compare(member), signal),
+    )
   }
 
   /**
@@ -220,21 +223,6 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
     cleanup.push(this.#store.replica.watch(prefix, (key, version) => watch.add(key, version)))
     cleanup.push(this.#store.onClose(() => watch.end()))
     return watch
-  }
-
-  /**
-   * Resolves when this node has joined the cluster and synced with a complete replica, or has heard from every member
-   * that may have one. After a rejection, the replica keeps trying, and `ready()` can be called again.
-   *
-   * @param options - `timeoutMs` defaults to 60,000, which is extended for as long as records keep arriving.
-   * @throws {HearsayError} `ERR_TIMEOUT`; `ERR_NOT_CAUGHT_UP` if the only complete replica crashed during the sync and has
-   *   not returned within 30 seconds; `ERR_FILE` after a storage failure; `ERR_ABORTED`; `ERR_CLOSED`.
-   * @example
-   * await store.ready({ timeoutMs: 10_000 })
-   */
-  async ready(options: Pick<WatchOptions, 'signal'> & { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
-    this.#store.assertOpen()
-    await awaitReady(this.#store.context, this.#store, this.#store.pending, options)
   }
 
   /**
@@ -269,44 +257,35 @@ export class ReplicatedStore<T = Uint8Array> implements AsyncDisposable {
     return new StoreRestore(this.#store, source, options).run()
   }
 
-  /**
-   * Closes the store on this node. The handle is closed at once. Like `node.leave()`, the replica then waits until a peer
-   * confirms that it has all records, for 10 seconds by default.
-   *
-   * @returns The store in `unconfirmed` if no peer has it open, or none confirmed in time. Unless its records are on disk,
-   *   that also causes the warning `ERR_UNCONFIRMED`.
-   * @throws {HearsayError} `ERR_BAD_OPTION`
-   * @example
-   * const { unconfirmed } = await store.close()
-   */
-  async close(options: LeaveOptions = {}): Promise<LeaveResult> {
-    checkOptions(options, WAIT_RULES)
-    this.#closing ??= this.#close(options)
-    return this.#closing
+  protected override readyCheck(): ReadyCheck {
+    const { context, pending } = this.#store
+    const check = replicaCheck(context, this.#store)
+    return { ...check, catchUp: (signal) => pending.run(() => check.catchUp(signal), signal) } // a storage failure ends it
   }
 
-  /** Calls {@link close} at the end of an `await using` block. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close()
+  protected override onListener(event: string | symbol): void {
+    if (event !== 'change' || this.#isWatching) return
+    this.#isWatching = true
+    void this.#emitChanges()
   }
 
-  async #close({ timeoutMs = DEFAULT_LEAVE_TIMEOUT_MS, signal }: LeaveOptions): Promise<LeaveResult> {
+  protected override async release({
+    timeoutMs = DEFAULT_LEAVE_TIMEOUT_MS,
+    signal,
+  }: LeaveOptions): Promise<UnconfirmedState[]> {
     const store = this.#store
-    const { context } = store
-    if (store.isClosed) return store.released.then(() => ({ unconfirmed: [] })) // the node has closed
+    const { host, node } = store.context
+    if (store.isClosed || node.isClosed) return store.released.then(() => []) // the node releases it
     store.closeHandle()
-    const timeout = new AbortController()
-    const stop = (): void => timeout.abort()
-    const cancelTimeout = context.host.schedule(timeoutMs, stop)
-    if (signal?.aborted === true) stop()
-    signal?.addEventListener('abort', stop)
-    const unconfirmed = await store.handOver(timeout.signal)
-    signal?.removeEventListener('abort', stop)
-    cancelTimeout()
-    for (const { message, isOnDisk } of unconfirmed)
-      if (!isOnDisk) context.warn({ code: 'ERR_UNCONFIRMED', message, peer: `store ${this.name}` })
+    const unconfirmed = await withWaitLimits(host, 'close()', { timeoutMs, signal }, (ended) =>
+      store.handOver(ended as AbortSignal),
+    )
     await store.release()
-    return { unconfirmed }
+    return unconfirmed
+  }
+
+  async #emitChanges(): Promise<void> {
+    for await (const change of this.watch()) this.dispatch('change', change)
   }
 
   #changesSince(prefix: string, since: number): Iterable<readonly [key: string, version: number]> {

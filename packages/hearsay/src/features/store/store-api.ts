@@ -1,6 +1,7 @@
 import type { Overrides } from 'hearsay-common'
 import type { ClosableStorage } from '../../host/host.ts'
-import type { Codec, CodecName } from '../../plugin-api/codec.ts'
+import type { CodecOption, Encodable } from '../../plugin-api/codec.ts'
+import type { HandleEvents } from '../../plugin-api/handle.ts'
 import type { PartitionPolicy } from '../partition/index.ts'
 import type { FetchStats, KeyDifference } from './protocol/replica/comparison.ts'
 import type { WriteOptions } from './protocol/replica/entry.ts'
@@ -13,20 +14,15 @@ import type { StoreOptions } from './protocol/replica/options.ts'
  */
 export type ConflictPolicy<T = Uint8Array> = 'last-writer' | 'all' | ((values: readonly T[], key: string) => T)
 
-/** The type of value that a store accepts. The default codec also takes a string, and stores it as UTF-8. */
-export type StoreInput<T> = [T] extends [Uint8Array] ? T | string : T
-
 /**
  * Options for `node.store`. Use the same `codec`, `conflicts` and limits on all nodes; a difference causes the warning
  * `ERR_STORE_SETTINGS`.
  */
 export interface OpenStoreOptions<T = Uint8Array> extends Overrides<StoreOptions> {
   /**
-   * Converts values to and from bytes: `'bytes'` (the default), `'text'`, `'json'`, `'structured'` (which also keeps
-   * `Date`s, `Map`s, `Set`s, bytes and bigints), or your own {@link Codec}. The type of a `'json'` or `'structured'` store
-   * is not checked at run time.
+   * Converts values to and from bytes. Default: `'bytes'`.
    */
-  readonly codec?: CodecName | Codec<T> | undefined
+  readonly codec?: CodecOption<T> | undefined
   /**
    * A folder in which to persist the records (requires `npm install lmdb`), or a custom storage. By default, records
    * are kept in memory, and a restarted node recovers them from any peer that has the store open.
@@ -54,7 +50,7 @@ export interface OpenStoreOptions<T = Uint8Array> extends Overrides<StoreOptions
 export interface StoredWrite<T = Uint8Array> extends WriteOptions {
   readonly key: string
   /** Undefined deletes the key. */
-  readonly value: StoreInput<T> | undefined
+  readonly value: Encodable<T> | undefined
 }
 
 /** Options that control when a write is acknowledged. */
@@ -103,6 +99,12 @@ export interface StoredChange<T = Uint8Array> {
   readonly writer?: string | undefined
   /** Pass this to `watch` as `since` to resume after this change. */
   readonly version: number
+}
+
+/** The events of a store. */
+export interface StoreEvents<T = Uint8Array> extends HandleEvents {
+  /** A key has changed, on this node or another. Changes are coalesced, as in {@link ReplicatedStore.watch}. */
+  change: [change: StoredChange<T>]
 }
 
 /** The value of a key and its metadata. */

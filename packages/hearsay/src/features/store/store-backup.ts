@@ -1,4 +1,5 @@
-import { badOption, checkOptions, HearsayError, type Rules, SIGNAL } from 'hearsay-common'
+import { badOption, checkOptions, HearsayError, type Rules, WAIT_RULES } from 'hearsay-common'
+import { withWaitLimits } from 'hearsay-common/io'
 import type { BackupOptions, BackupResult, BackupWriter } from './backup-api.ts'
 import { writeBackupFile } from './backup-file.ts'
 import { BackupEncoder } from './backup-format.ts'
@@ -7,7 +8,7 @@ import { hasValue } from './protocol/replica/record.ts'
 
 /** The options that backups and restores share. */
 export const BACKUP_OPTION_RULES: Rules<Omit<BackupOptions, 'force'>> = {
-  signal: SIGNAL,
+  ...WAIT_RULES,
   onProgress: 'function',
 }
 
@@ -22,10 +23,13 @@ export async function backUpStore<T>(
   store.assertOpen()
   const { force } = options
   if (force !== true) assertCaughtUp(store)
-  if (typeof target !== 'string') return writeChunks(store, target, options)
   const { host } = store.context
-  const file = { path: target, id: host.random(), force }
-  return writeBackupFile(host.files, file, (write) => writeChunks(store, write, options))
+  return withWaitLimits(host, 'backup()', options, (signal) => {
+    const write = (writer: BackupWriter): Promise<BackupResult> => writeChunks(store, writer, { ...options, signal })
+    return typeof target === 'string'
+      ? writeBackupFile(host.files, { path: target, id: host.random(), force }, write)
+      : write(target)
+  })
 }
 
 function assertCaughtUp<T>({ name, replica, multiplexed }: OpenStore<T>): void {

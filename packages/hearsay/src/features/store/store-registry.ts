@@ -1,11 +1,11 @@
-import { HearsayError } from 'hearsay-common'
-import { forkSignal } from 'hearsay-common/io'
+import { HearsayError, type NodeWarning } from 'hearsay-common'
+import { forkSignal, Waiters } from 'hearsay-common/io'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { Drain } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { nameOf } from '../../plugin-api/context.ts'
 import { type DiskMonitor, diskMonitor } from '../../plugin-api/disk-monitor.ts'
-import { Operation } from '../../plugin-api/pending-operations.ts'
+import { alreadyOpen, handleContext, subjectOf } from '../../plugin-api/handle.ts'
 import { missingFindings } from '../../plugin-api/ready.ts'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import { rendezvous } from '../../replication/rendezvous/index.ts'
@@ -47,7 +47,7 @@ export class StoreRegistry {
   readonly #stores = new Map<string, AnyOpenStore>()
   readonly #opening = new Set<string>()
   /** The verifications of the storages that are being opened. */
-  readonly #verifying = new Map<string, Operation>()
+  readonly #verifying = new Map<string, Waiters>()
   /** When each store last rejected the record of an untrusted writer. */
   readonly #untrustedAt = new Map<string, number>()
   #hasJoined = false
@@ -61,6 +61,7 @@ export class StoreRegistry {
     const mounted = context.mount(STORE_PROTOCOL, (env, members) => new StoreMultiplexer(env, { ...ports, members }), {
       listensTo: [discovery],
     })
+    const warn = (store: string, warning: NodeWarning): void => handleContext(context, 'store', store).warn(warning)
     this.#context = context
     this.#disk = context.use(diskMonitor())
     this.#services = { context, multiplexer: mounted.layer, detector }
@@ -68,25 +69,25 @@ export class StoreRegistry {
       if (event.signature === 'untrusted') this.#untrustedAt.set(event.store, context.host.now())
       if (event.signature === 'invalid')
         context.trust?.reportForgery(context.membership.nameOf(event.from), 'store record')
-      else context.warn(rejectedWarning(context, event.store, event))
+      else warn(event.store, rejectedWarning(context, event.store, event))
     })
     mounted.on('store-quarantined', (event) => context.warn(quarantineWarning(event.store, event)))
     mounted.on('store-clock-skew', (event) => context.warn(clockWarning(context, event)))
     mounted.on('store-incomplete', ({ store }) => {
       const { code, message, advice } = incompleteFinding(store)
-      context.warn({ code, message: `${message}. ${advice}`, peer: `store ${store}` })
+      warn(store, { code, message: `${message}. ${advice}` })
     })
     mounted.on('store-settings', ({ store, peer, difference }) => {
       const { code, message, advice } = settingsFinding(store, nameOf(context, peer), difference)
-      context.warn({ code, message: `${message}. ${advice}`, peer: context.membership.addressOf(peer) })
+      warn(store, { code, message: `${message}. ${advice}`, peer: context.membership.addressOf(peer) })
     })
     detector.partition?.healWith(new StoreHealing(context, () => this.#open().map(({ multiplexed }) => multiplexed)))
     context.diagnose(() => this.#open().flatMap((store) => this.#findingsOf(store)))
-    context.hook('start', () => void context.node.ready.then(() => this.#onJoined()))
+    context.hook('start', () => void context.joined.then(() => this.#onJoined()))
     context.hook('drain', (drain) => this.#drain(drain))
     context.hook('closing', () => {
-      for (const operation of this.#verifying.values())
-        operation.fail(new HearsayError('ERR_CLOSED', 'the node was closed'))
+      for (const waiters of this.#verifying.values())
+        waiters.close(new HearsayError('ERR_CLOSED', 'the node was closed'))
     })
     context.hook('close', async () => void (await Promise.all([...this.#stores.values()].map((s) => s.release()))))
   }
@@ -98,8 +99,7 @@ export class StoreRegistry {
     if (this.#context.trust !== undefined && options.tombstoneMs === undefined)
       checked = { ...checked, settings: { ...checked.settings, tombstoneMs: MAX_TOMBSTONE_MS } }
     const previous = this.#stores.get(name)
-    if (this.#opening.has(name) || previous?.isClosed === false)
-      throw new HearsayError('ERR_BUSY', `store "${name}" is already open on this node: reuse that handle`)
+    if (this.#opening.has(name) || previous?.isClosed === false) throw alreadyOpen('store', name)
     this.#opening.add(name)
     try {
       await previous?.released
@@ -164,18 +164,17 @@ export class StoreRegistry {
     signal?: AbortSignal,
   ): Promise<string[]> {
     const context = this.#context
-    const operation = new Operation(context.host, signal)
-    const pause = (): Promise<void> => operation.race(new Promise((resolve) => context.host.defer(resolve)))
-    this.#verifying.set(name, operation)
+    const waiters = new Waiters(context.host)
+    const pause = (): Promise<void> => waiters.run(() => new Promise((resolve) => context.host.defer(resolve)), signal)
+    this.#verifying.set(name, waiters)
     try {
       const { unverified, adopted } = await runInTurns(context.host, verifyStorage(storage, signatures), pause)
-      operation.throwIfFailed()
+      await waiters.wait(() => true) // rejects if the storage has failed since the last pause
       this.#assertMayOpen(name, signal)
       if (adopted > 0) context.warn(adoptedWarning(name, adopted))
       if (unverified.length > 0) context.warn(unverifiedWarning(name, unverified))
       return unverified
     } finally {
-      operation.dispose()
       this.#verifying.delete(name)
     }
   }
@@ -216,10 +215,11 @@ export class StoreRegistry {
     const store = this.#stores.get(name)
     store?.fail(error)
     if (store !== undefined) this.#disk.report(store.subject, folder, error, () => store.recover())
-    this.#verifying.get(name)?.fail(new HearsayError('ERR_FILE', `cannot open store "${name}": ${error.message}`))
+    this.#verifying.get(name)?.close(new HearsayError('ERR_FILE', `cannot open store "${name}": ${error.message}`))
     const advice = 'it accepts no writes until the disk works again'
     this.#context.warn({
       code: 'ERR_FILE',
+      subject: subjectOf('store', name),
       message: `the storage of store "${name}" failed: ${error.message}: ${advice}`,
     })
   }

@@ -1,6 +1,7 @@
 import { escapeForTerminal, formatDurationUnits, type NodeWarning, plural } from 'hearsay-common'
 import type { UnconfirmedState } from '../../node/leave.ts'
 import { type Context, nameOf } from '../../plugin-api/context.ts'
+import { subjectOf } from '../../plugin-api/handle.ts'
 import type { Finding } from '../../transport/ports.ts'
 import type { StoreClockSkewEvent, StoreQuarantinedEvent, StoreRejectedEvent } from './protocol/replica/events.ts'
 
@@ -28,13 +29,13 @@ export function untrustedFinding(store: string): Finding {
 export function unverifiedWarning(store: string, keys: readonly string[]): NodeWarning {
   const count = `${plural(keys.length, 'stored record')}, such as "${escapeForTerminal(keys[0] ?? '')}"`
   const message = `store "${store}" ignores ${count}, for an invalid or untrusted signature: check strict.operators and strict.allow`
-  return { code: 'ERR_STORE_REJECTED', message, peer: `store ${store}` }
+  return { code: 'ERR_STORE_REJECTED', message, subject: subjectOf('store', store) }
 }
 
 /** Builds the warning for stored records that this node has signed in its own name. */
 export function adoptedWarning(store: string, count: number): NodeWarning {
   const message = `store "${store}" had ${plural(count, 'record')} from outside strict mode, now signed in this node's name`
-  return { code: 'ERR_STORE_UNSIGNED', message, peer: `store ${store}` }
+  return { code: 'ERR_STORE_UNSIGNED', message, subject: subjectOf('store', store) }
 }
 
 /** Builds the warning for keys that were just moved to the quarantine. */
@@ -43,7 +44,7 @@ export function quarantineWarning(store: string, { keys }: StoreQuarantinedEvent
   const named = keys.slice(0, MAX_LISTED_KEYS).map(escapeForTerminal).join(', ')
   const list = keys.length > MAX_LISTED_KEYS ? `${named} and others` : named
   const problem = `this replica or a restored backup is older than deletions are remembered, so keys that may have been deleted were set aside: ${list}`
-  return { code, message: `store "${store}": ${problem}. ${advice}`, peer: `store ${store}` }
+  return { code, message: `store "${store}": ${problem}. ${advice}`, subject: subjectOf('store', store) }
 }
 
 /** Builds the finding for a quarantine that is not empty. */

@@ -1,5 +1,5 @@
 import { badOption, checkOptions, choices, escapeForTerminal, HearsayError } from 'hearsay-common'
-import { readFileChunks } from 'hearsay-common/io'
+import { readFileChunks, withWaitLimits } from 'hearsay-common/io'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import type { BackupReader, RestoreChange, RestoreOptions, RestoreResult } from './backup-api.ts'
 import { BackupDecoder, type BackupHeader } from './backup-format.ts'
@@ -26,7 +26,7 @@ export class StoreRestore<T> {
   readonly #store: OpenStore<T>
   readonly #read: BackupReader
   readonly #label: string
-  readonly #options: RestoreOptions
+  #options: RestoreOptions
   readonly #mode: RestoreMode
   /** A prefix, or exact keys. */
   readonly #selection: string | ReadonlySet<string>
@@ -53,7 +53,14 @@ export class StoreRestore<T> {
     this.#selection = typeof selection === 'string' ? selection : new Set(selection)
   }
 
-  async run(): Promise<RestoreResult> {
+  run(): Promise<RestoreResult> {
+    return withWaitLimits(this.#store.context.host, 'restore()', this.#options, (signal) => {
+      this.#options = { ...this.#options, signal }
+      return this.#run()
+    })
+  }
+
+  async #run(): Promise<RestoreResult> {
     const store = this.#store
     const { backups } = store.replica
     await this.#write([]) // fails early if the store rejects writes

@@ -1,9 +1,10 @@
 import { badOption, checkString } from 'hearsay-common'
+import { awaitReady, type ReadyCheck, type WaitOptions } from 'hearsay-common/io'
 import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
-import { awaitReady } from '../../plugin-api/ready.ts'
+import type { Encodable } from '../../plugin-api/codec.ts'
 import type { OpenStore } from './open-store.ts'
 import type { CausalSession } from './protocol/replica/session.ts'
-import type { StoredEntry, StoredWrite, StoredWriteOptions, StoreInput, WriteAckOptions } from './store-api.ts'
+import type { StoredEntry, StoredWrite, StoredWriteOptions, WriteAckOptions } from './store-api.ts'
 import { validateAckOptions, validateSet, validateWrites } from './validate-options.ts'
 
 /**
@@ -49,14 +50,16 @@ export class StoreSession<T = Uint8Array> {
    * @example
    * await session.ready({ timeoutMs: 2000 })
    */
-  async ready(options: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal } = {}): Promise<void> {
-    const { context, subject, pending } = this.#store
-    this.#store.assertOpen()
+  async ready(options: WaitOptions = {}): Promise<void> {
+    const { subject, pending } = this.#store
     let stop = (): void => {}
-    const catchUp = (): Promise<void> => new Promise((resolve) => (stop = this.#session.onceCaughtUp(resolve)))
-    const session = { subject: `a session of ${subject}`, missing: [], catchUp }
-    const node = { ready: Promise.resolve() } // the token says what is needed, so the node need not have joined
-    await awaitReady({ host: context.host, node }, session, pending, options).finally(() => stop())
+    const check: ReadyCheck = {
+      catchUp: () => new Promise<void>((resolve) => (stop = this.#session.onceCaughtUp(resolve))),
+      describeWait: () =>
+        'writes that its token depends on have not arrived. Check the connections between the members',
+    }
+    this.#store.assertOpen()
+    await awaitReady(pending, `a session of ${subject}`, check, options).finally(() => stop())
   }
 
   /**
@@ -89,7 +92,7 @@ export class StoreSession<T = Uint8Array> {
    * @example
    * await session.set('carts/7', 'tea')
    */
-  async set(key: string, value: StoreInput<T>, options?: StoredWriteOptions): Promise<void> {
+  async set(key: string, value: Encodable<T>, options?: StoredWriteOptions): Promise<void> {
     validateSet(key, value, options)
     await this.#store.write(this.#session, [{ key, value, ttlMs: options?.ttlMs, seen: options?.seen }], options)
   }

@@ -16,7 +16,7 @@ import {
   WAIT_RULES,
   withMethods,
 } from 'hearsay-common'
-import { type Codec, CODEC, resolveCodec } from '../../plugin-api/codec.ts'
+import { type Codec, CODEC, isSchema, resolveCodec } from '../../plugin-api/codec.ts'
 import { type PartitionPolicy, POLICY } from '../partition/index.ts'
 import { STORE_DEFAULTS, type StoreOptions, storeOptions } from './protocol/replica/options.ts'
 import type { ConflictPolicy, OpenStoreOptions, StoredWrite, StoredWriteOptions, WriteAckOptions } from './store-api.ts'
@@ -66,7 +66,7 @@ export function validateStoreOptions<T>(
   return {
     ...{ policy, conflicts, priorities, settings: storeOptions(settings), signal },
     codec: resolveCodec(codec) as Codec<T>,
-    codecName: typeof codec === 'string' ? codec : undefined,
+    codecName: typeof codec === 'string' ? codec : isSchema(codec) ? 'json' : undefined,
   }
 }
 

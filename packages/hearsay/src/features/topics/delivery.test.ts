@@ -143,7 +143,7 @@ describe('a subscriber that was away', () => {
     net.pause(c)
     await net.advance(20_000)
     const job = await net.createNode({ name: 'job', join: a.address })
-    await net.settle(job.ready)
+    await net.settle(job.ready())
     await publish(net, job, 'only', 1000)
     if (end === 'leaves') await net.settle(job.leave())
     else net.crash(job)
@@ -200,7 +200,7 @@ describe('a subscriber that was away', () => {
     await net.advance(20_000)
     for (let i = 0; i < 12; i++) {
       const job = await net.createNode({ name: `${i}`.padEnd(120, '-'), join: [a.address, b.address] })
-      await net.settle(job.ready)
+      await net.settle(job.ready())
       await net.settle(job.topic(i === 0 ? 't' : 'other').publish('x'))
       await net.settle(job.leave())
     }
@@ -217,7 +217,7 @@ describe('a publisher that goes away', () => {
     const nodes = await cluster(net, 5)
     const inboxes = nodes.map((node) => subscribe(node))
     const job = await net.createNode({ name: 'job', join: nodes.map(({ address }) => address) })
-    await net.settle(job.ready)
+    await net.settle(job.ready())
     for (const text of ['1', '2', '3']) void job.topic('t').publish(text)
     await net.settle(job.leave())
     await net.advance(3 * MINUTE)

@@ -1,6 +1,7 @@
-import { checkName, checkOptions, decodeUtf8, HearsayError, type Overrides } from 'hearsay-common'
+import { decodeUtf8, HearsayError, type Overrides } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
-import type { Codec } from '../../plugin-api/codec.ts'
+import type { TypedCodec } from '../../plugin-api/codec.ts'
+import { checkOpening } from '../../plugin-api/handle.ts'
 import { rpc } from '../rpc/index.ts'
 import { type RetentionOptions, retentionOptions } from './protocol/options.ts'
 import type {
@@ -56,10 +57,7 @@ export interface TopicsApi {
    * prices.on('message', ({ value }) => console.log(value.symbol, value.cents))
    * await prices.publish({ symbol: 'ACME', cents: 4200 })
    */
-  topic<T = unknown>(
-    name: string,
-    options: TopicOptions<T> & { readonly codec: 'json' | 'structured' | Codec<T> },
-  ): Topic<T>
+  topic<T = unknown>(name: string, options: TopicOptions<T> & { readonly codec: TypedCodec<T> }): Topic<T>
 
   /**
    * Sends a message to every member that has broadcasts enabled, including this node. Members receive it as
@@ -145,9 +143,7 @@ export function topics(
         context.use(rpc()).handle(TOPICS_METHOD, (name) => JSON.stringify(registry.report(decodeUtf8(name))))
       })
       const topic = (name: string, topicOptions: TopicOptions<unknown> = {}): Topic<unknown> => {
-        context.assertOpen()
-        checkName('topic', name)
-        checkOptions(topicOptions, TOPIC_RULES)
+        checkOpening(context, { kind: 'topic', name }, topicOptions, TOPIC_RULES)
         if (topicOptions.confirm !== undefined) checkConfirm(topicOptions.confirm)
         return registry.open(name, topicOptions)
       }

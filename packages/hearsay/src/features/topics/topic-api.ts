@@ -1,4 +1,6 @@
-import type { Codec, CodecName } from '../../plugin-api/codec.ts'
+import type { WaitOptions } from 'hearsay-common/io'
+import type { CodecOption } from '../../plugin-api/codec.ts'
+import type { HandleEvents } from '../../plugin-api/handle.ts'
 import type { Verdict } from '../../plugin-api/verdict.ts'
 
 /** The delivery order of a topic. See {@link TopicOptions.order}. */
@@ -82,11 +84,9 @@ export interface TopicGap {
 /** Options for `node.topic()`. */
 export interface TopicOptions<T = Uint8Array> {
   /**
-   * Converts the values that you publish to payloads, and payloads to `message.value`: `'bytes'` (default), `'text'`,
-   * `'json'`, `'structured'` (which also keeps `Date`s, `Map`s, `Set`s, bytes and bigints), or your own {@link Codec}.
-   * The type of a `'json'` or `'structured'` topic is not checked at run time.
+   * Converts the values that you publish to payloads, and payloads to `message.value`. Default: `'bytes'`.
    */
-  readonly codec?: CodecName | Codec<T>
+  readonly codec?: CodecOption<T>
   /**
    * The delivery order.
    *
@@ -167,7 +167,9 @@ export interface PublishOptions {
    * message is not sent. A publish that is waiting for a congested connection resolves, because its message is already
    * queued.
    */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
+  /** Ends the wait like `signal` after this many milliseconds, with `ERR_TIMEOUT`. Default: no limit of its own. */
+  readonly timeoutMs?: number | undefined
 }
 
 /** The result of `topic.publish()` or `node.broadcast()`. */
@@ -184,7 +186,7 @@ export interface PublishResult {
 }
 
 /** The events that a topic emits: `message` for each message, and `gap` for messages that will not be delivered. */
-export interface TopicEvents<T = Uint8Array> {
+export interface TopicEvents<T = Uint8Array> extends HandleEvents {
   message: [message: TopicMessage<T>]
   gap: [gap: TopicGap]
 }
@@ -218,11 +220,7 @@ export interface BroadcastStats {
 }
 
 /** Options for `topic.ready()`. */
-export interface ReadyOptions {
+export interface ReadyOptions extends WaitOptions {
   /** Also waits until this many other members with broadcasts enabled are alive. Default: 0. */
   readonly minPeers?: number
-  /** Rejects the wait with `ERR_TIMEOUT` after this many milliseconds. Default: 60000. */
-  readonly timeoutMs?: number
-  /** Rejects the wait with `ERR_ABORTED` when aborted. */
-  readonly signal?: AbortSignal
 }

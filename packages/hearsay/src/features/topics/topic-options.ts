@@ -20,7 +20,7 @@ const MAX_CONFIRMERS = 1024
 const CONFIRMERS = integers(1, MAX_CONFIRMERS)
 
 /** The rules for the options of `node.topic()`. */
-export const TOPIC_RULES: Rules<TopicOptions> = {
+export const TOPIC_RULES: Rules<TopicOptions<unknown>> = {
   ...STREAM_OPTION_RULES,
   codec: CODEC,
   order: choices(...ORDERS),

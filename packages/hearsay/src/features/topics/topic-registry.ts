@@ -1,9 +1,12 @@
 import { copyPayload, HearsayError } from 'hearsay-common'
+import { type ReadyCheck, Waiters } from 'hearsay-common/io'
+import type { PeerId } from '../../core/env.ts'
 import type { Host } from '../../host/host.ts'
 import type { Drain } from '../../node/leave.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import { memberOf } from '../../plugin-api/context.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'
+import { handleContext } from '../../plugin-api/handle.ts'
 import { Turn } from '../../plugin-api/turn.ts'
 import { type Reputation, reputation } from '../reputation/index.ts'
 import { Backpressure } from './backpressure.ts'
@@ -16,7 +19,7 @@ import type { RetentionOptions } from './protocol/options.ts'
 import { hashTopic, TOPIC_PROTOCOL } from './protocol/protocol.ts'
 import type { PublishMode } from './protocol/publisher.ts'
 import { Topics } from './protocol/topics.ts'
-import type { BroadcastStats, PublishResult, ReadyOptions, TopicOptions } from './topic-api.ts'
+import type { BroadcastStats, PublishResult, TopicOptions } from './topic-api.ts'
 import { MAX_TOPIC_REPORTS, type TopicReport } from './topic-report.ts'
 import { type Subscription, Topic, type TopicHost } from './topic.ts'
 import { Tracing } from './tracing.ts'
@@ -26,8 +29,6 @@ import { type QueueOutput, ValidationQueue } from './validation-queue.ts'
 export const BROADCAST_TOPIC = ''
 /** How long the first test message waits for the members' subscriptions. */
 const DISCOVERY_MS = 1000
-/** The default timeout of `ready()`. */
-const READY_MS = 60_000
 
 /** The maximum number of publishes in one turn of the event loop. */
 const PUBLISHES_PER_TURN = 4096
@@ -52,8 +53,7 @@ export class TopicRegistry implements TopicHost {
   readonly #layer: Topics
   readonly #turn: Turn
   readonly #dispatchers = new Map<string, Dispatcher>()
-  /** Each checks the condition of a pending call. */
-  readonly #waiting = new Set<() => void>()
+  readonly #waiters: Waiters
   /** By topic: resolves when its subscribers have caught up. */
   readonly #closedWindows = new Map<string, Promise<void>>()
   readonly #state: DrainState
@@ -63,6 +63,7 @@ export class TopicRegistry implements TopicHost {
     const { host, node } = context
     this.#context = context
     this.clock = host
+    this.#waiters = new Waiters(host)
     this.#reputation = context.use(reputation()).reputation
     this.#confirmers = context.use(confirmers)
     this.tracing = new Tracing(context)
@@ -80,14 +81,14 @@ export class TopicRegistry implements TopicHost {
     this.#mounted = mounted
     this.#layer = mounted.layer
     this.#turn = new Turn(host, PUBLISHES_PER_TURN, () => context.run(() => this.#layer.publisher.flush()))
-    this.backpressure = new Backpressure(context, () => this.#wake())
+    this.backpressure = new Backpressure(context, () => this.#waiters.notify())
     mounted.on('batch', (event) => this.#onBatch(event))
     mounted.on('gap', ({ type: _type, ...gap }) => this.#dispatchers.get(gap.topic)?.addGap(gap))
     mounted.on('drop', ({ code }) => context.countDrop(code))
-    mounted.on('progress', () => this.#wake())
-    mounted.on('member-joined', () => this.#wake())
+    mounted.on('progress', () => this.#waiters.notify())
+    mounted.on('member-joined', () => this.#waiters.notify())
     this.#state = new DrainState(context, (drain) => this.#drain(drain))
-    context.hook('start', () => void node.ready.then(() => this.#wake()))
+    context.hook('start', () => void context.joined.then(() => this.#waiters.notify()))
     context.hook('closing', () => this.#turn.end())
     context.hook('close', () => this.#close())
   }
@@ -126,16 +127,14 @@ export class TopicRegistry implements TopicHost {
     return reports
   }
 
-  /** @throws {HearsayError} `ERR_ABORTED`, `ERR_BAD_OPTION` or `ERR_UNSUPPORTED`. */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_UNSUPPORTED`. */
   open<T>(name: string, options: TopicOptions<T>): Topic<T> {
-    if (options.signal?.aborted === true)
-      throw new HearsayError('ERR_ABORTED', `cannot open topic "${name}": the signal is already aborted`)
     if (options.confirm !== undefined && this.#confirmers.open === undefined) {
       const advice =
         'create this node, and those that confirm, with plugins: [crossValidation()] from "hearsay/plugins"'
       throw new HearsayError('ERR_UNSUPPORTED', `the confirm option needs a plugin: ${advice}`)
     }
-    return new Topic(this, name, options)
+    return new Topic(this.#context, this, name, options)
   }
 
   createQueue<T>(topic: string, options: TopicOptions<T>, output: QueueOutput<T>): ValidationQueue<T> | undefined {
@@ -145,7 +144,7 @@ export class TopicRegistry implements TopicHost {
     const confirmer = this.#confirmers.open?.(topic, options.confirm)
     return new ValidationQueue(
       {
-        context: this.#context,
+        context: handleContext(this.#context, 'topic', topic),
         stats: this.validationStats,
         confirmer,
         reputation: this.#reputation,
@@ -209,28 +208,26 @@ export class TopicRegistry implements TopicHost {
     this.#mounted.flush()
   }
 
-  async ready(isSubscribed: boolean, { minPeers = 0, timeoutMs = READY_MS, signal }: ReadyOptions): Promise<void> {
+  readyCheck(isSubscribed: boolean, minPeers: number): ReadyCheck {
     const { publisher, subscriber } = this.#layer
     const { peers } = this.#mounted
-    const deadline = this.clock.now() + timeoutMs
-    const hasJoined = (): boolean => this.#state.isReady && peers.neighbors.length >= minPeers
-    const isJoined = await this.#until(hasJoined, signal, timeoutMs)
-    let missing: string | undefined = this.#state.isReady ? `${minPeers} other members` : 'the node to join a cluster'
-    if (isJoined && !this.isClosed) {
-      const unanswered = this.#context.run(() =>
-        isSubscribed ? subscriber.announcer.survey() : (publisher.discover(), () => publisher.unanswered),
-      )
-      const isAnswered = await this.#until(() => unanswered().length === 0, signal, deadline - this.clock.now())
-      const names = (isAnswered ? [] : unanswered()).map((peer) => peers.nameOf(peer))
-      missing = names.length === 0 ? undefined : `a response from ${names.slice(0, MAX_NAMED).join(', ')}`
+    let unanswered: (() => readonly PeerId[]) | undefined
+    return {
+      catchUp: async (signal) => {
+        await this.#waiters.wait(() => this.#state.isReady && peers.neighbors.length >= minPeers, { signal })
+        this.#context.assertOpen()
+        unanswered = this.#context.run(() =>
+          isSubscribed ? subscriber.announcer.survey() : (publisher.discover(), () => publisher.unanswered),
+        )
+        await this.#waiters.wait(() => unanswered?.().length === 0, { signal })
+      },
+      describeWait: () => {
+        if (!this.#state.isReady) return 'it is waiting for the node to join a cluster'
+        const names = unanswered?.().map((peer) => peers.nameOf(peer))
+        if (names === undefined) return `it is waiting for ${minPeers} other members`
+        return `it is waiting for a response from ${names.slice(0, MAX_NAMED).join(', ')}`
+      },
     }
-    if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'waiting for the topic was aborted')
-    this.#context.assertOpen()
-    if (missing !== undefined)
-      throw new HearsayError(
-        'ERR_TIMEOUT',
-        `the topic is not ready after ${timeoutMs} ms: it is waiting for ${missing}`,
-      )
   }
 
   async sendTestMessage(): Promise<PublishResult> {
@@ -357,29 +354,11 @@ export class TopicRegistry implements TopicHost {
     this.tracing.close()
     this.backpressure.close()
     for (const { subscriptions } of this.#dispatchers.values()) for (const each of subscriptions) each.close()
-    this.#wake()
+    this.#waiters.notify()
   }
 
   /** Resolves when a condition holds, the signal is aborted, the timeout expires or the node closes. */
-  #until(isMet: () => boolean, signal: AbortSignal | undefined, timeoutMs?: number): Promise<boolean> {
-    return new Promise((resolve) => {
-      const finish = (): void => {
-        this.#waiting.delete(check)
-        signal?.removeEventListener('abort', finish)
-        cancel?.()
-        resolve(isMet()) // it may no longer hold when the caller continues
-      }
-      const check = (): void => {
-        if (this.isClosed || signal?.aborted === true || isMet()) finish()
-      }
-      const cancel = timeoutMs === undefined ? undefined : this.clock.schedule(Math.max(0, timeoutMs), finish)
-      this.#waiting.add(check)
-      signal?.addEventListener('abort', finish)
-      check()
-    })
-  }
-
-  #wake(): void {
-    for (const check of this.#waiting) check()
+  async #until(isMet: () => boolean, signal: AbortSignal | undefined, timeoutMs?: number): Promise<void> {
+    await this.#waiters.wait(() => this.isClosed || isMet(), { signal, timeoutMs }).catch(() => {})
   }
 }

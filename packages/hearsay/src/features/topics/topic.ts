@@ -1,8 +1,15 @@
-import { EventEmitter } from 'events'
-import { checkOptions, HearsayError, integers, SIGNAL, WAIT_RULES } from 'hearsay-common'
-import { type BoundedStreamOptions, safely, STREAM_OPTION_RULES } from 'hearsay-common/io'
+import { checkOptions, integers, WAIT_RULES } from 'hearsay-common'
+import {
+  type BoundedStreamOptions,
+  READY_RULES,
+  type ReadyCheck,
+  STREAM_OPTION_RULES,
+  withWaitLimits,
+} from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
-import { type Codec, decodeText, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
+import { type Codec, decodeText, type Encodable, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
+import { Handle } from '../../plugin-api/handle.ts'
+import type { Context } from '../../plugin-api/context.ts'
 import type { Backpressure } from './backpressure.ts'
 import type { PublishMode } from './protocol/publisher.ts'
 import type {
@@ -41,7 +48,6 @@ export interface Subscription {
 export interface TopicHost {
   readonly clock: Pick<Host, 'now' | 'elapsed' | 'schedule'>
   readonly backpressure: Pick<Backpressure, 'hold' | 'release'>
-  readonly isClosed: boolean
   onMissed(topic: string): void
   /** Copies the payload before it returns. */
   publish(
@@ -51,7 +57,7 @@ export interface TopicHost {
     signal?: AbortSignal,
   ): Promise<PublishResult> | PublishResult
   flush(): void
-  ready(isSubscribed: boolean, options: ReadyOptions): Promise<void>
+  readyCheck(isSubscribed: boolean, minPeers: number): ReadyCheck
   /** Returns a queue if the options need one. @throws {HearsayError} `ERR_BUSY` if the topic already has one. */
   createQueue<T>(topic: string, options: TopicOptions<T>, output: QueueOutput<T>): ValidationQueue<T> | undefined
   subscribe(subscription: Subscription): void
@@ -94,42 +100,32 @@ class Message<T> implements TopicMessage<T> {
  * The handle subscribes when it gets its first listener or iterator, and stays subscribed until it is closed. Each message
  * that is published from then on reaches every listener and iterator once, or is reported by a `gap` event.
  *
+ * `close()` unsubscribes, and iterators end after their buffered messages. It has nothing to hand over, because the node
+ * keeps retransmitting the messages that it has published.
+ *
  * @typeParam T - The type of the values, as determined by the `codec` option.
  * @example
  * const orders = node.topic('orders')
  * orders.on('gap', ({ from }) => console.warn(`missed orders from ${from}`))
  * for await (const { from, text } of orders) console.log(from, text)
  */
-export class Topic<T = Uint8Array>
-  extends EventEmitter<TopicEvents<T>>
-  implements AsyncIterable<TopicMessage<T>>, Disposable
-{
-  readonly name: string
+export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements AsyncIterable<TopicMessage<T>> {
   readonly #host: TopicHost
   readonly #options: TopicOptions<T>
   readonly #codec: Codec<T>
   readonly #mode: PublishMode
   readonly #subscribers = new Set<TopicSubscriber>()
-  readonly #close = (): void => this.close()
   #subscription: Subscription | undefined
   #queue: ValidationQueue<T> | undefined
-  #isClosed = false
 
   /** @internal Use `node.topic()`. */
-  constructor(host: TopicHost, name: string, options: TopicOptions<T>) {
-    super()
+  constructor(context: Context, host: TopicHost, name: string, options: TopicOptions<T>) {
+    const codec = resolveCodec(options.codec) as Codec<T>
+    super(context, 'topic', name, options.signal)
     this.#host = host
-    this.name = name
     this.#options = { ...options }
-    this.#codec = resolveCodec(options.codec) as Codec<T>
+    this.#codec = codec
     this.#mode = options.delivery === 'best-effort' ? 'best-effort' : options.order === 'causal' ? 'causal' : 'reliable'
-    this.#subscribeOnListener()
-    options.signal?.addEventListener('abort', this.#close, { once: true })
-  }
-
-  /** Whether this handle, or its node, has been closed. */
-  get isClosed(): boolean {
-    return this.#isClosed || this.#host.isClosed
   }
 
   /** The number of messages buffered in this handle's iterators. */
@@ -154,17 +150,19 @@ export class Topic<T = Uint8Array>
    *   encoded.
    * @returns The message id and its per-publisher sequence number.
    * @throws {HearsayError} `ERR_TOO_LARGE` if the payload exceeds the limit; `ERR_BAD_OPTION` if the codec rejects the
-   *   value, or `ERR_NOT_PLAIN` if that codec is `'structured'`; `ERR_ABORTED`; `ERR_CLOSED` if the topic or the node is
-   *   closed. Nothing is sent in these cases.
+   *   value, or `ERR_NOT_PLAIN` if that codec is `'structured'`; `ERR_ABORTED`; `ERR_TIMEOUT`; `ERR_CLOSED` if the topic or
+   *   the node is closed. Nothing is sent in these cases.
    * @example
    * await node.topic('orders').publish('order 42')
    */
-  async publish(value: [T] extends [Uint8Array] ? T | string : T, options?: PublishOptions): Promise<PublishResult> {
-    if (options !== undefined) checkOptions(options, { signal: SIGNAL })
+  async publish(value: Encodable<T>, options?: PublishOptions): Promise<PublishResult> {
+    if (options !== undefined) checkOptions(options, WAIT_RULES)
     const payload = encodeValue(this.#codec, value)
-    if (this.#isClosed && !this.#host.isClosed)
-      throw new HearsayError('ERR_CLOSED', `topic "${this.name}" is closed: open it again with node.topic()`)
-    return this.#host.publish(this.name, payload, this.#mode, options?.signal)
+    this.assertOpen()
+    if (options?.timeoutMs === undefined) return this.#host.publish(this.name, payload, this.#mode, options?.signal)
+    return withWaitLimits(this.#host.clock, 'publish()', options, async (signal) =>
+      this.#host.publish(this.name, payload, this.#mode, signal),
+    )
   }
 
   /**
@@ -189,9 +187,9 @@ export class Topic<T = Uint8Array>
    * @example
    * await topic.ready({ timeoutMs: 5000 })
    */
-  async ready(options: ReadyOptions = {}): Promise<void> {
-    checkOptions(options, { ...WAIT_RULES, minPeers: integers(0) })
-    return this.#host.ready(this.#subscription !== undefined, options)
+  override async ready(options: ReadyOptions = {}): Promise<void> {
+    const { minPeers = 0, ...limits } = checkOptions(options, { ...READY_RULES, minPeers: integers(0) })
+    await this.awaitReady(this.#host.readyCheck(this.#subscription !== undefined, minPeers), limits)
   }
 
   /** Returns {@link messages} with its default options. */
@@ -216,37 +214,15 @@ export class Topic<T = Uint8Array>
     return subscriber as AsyncIterableIterator<TopicMessage<T>>
   }
 
-  /**
-   * Unsubscribes. Iterators end after yielding their buffered messages, and `publish()` rejects from now on.
-   *
-   * @example
-   * topic.close()
-   */
-  close(): void {
-    if (this.#isClosed) return
-    this.#isClosed = true
-    this.#options.signal?.removeEventListener('abort', this.#close)
+  protected override release(): [] {
     for (const subscriber of [...this.#subscribers]) subscriber.end()
     this.#queue?.close()
     if (this.#subscription !== undefined) this.#host.unsubscribe(this.#subscription)
+    return []
   }
 
-  /** Calls {@link close} at the end of a `using` block. */
-  [Symbol.dispose](): void {
-    this.close()
-  }
-
-  /** Removes listeners, like the method of `EventEmitter`. It does not unsubscribe: use {@link close}. */
-  override removeAllListeners(...event: [event?: keyof TopicEvents<T>]): this {
-    super.removeAllListeners(...event)
-    if (event.length === 0) this.#subscribeOnListener()
-    return this
-  }
-
-  #subscribeOnListener(): void {
-    ;(this as EventEmitter).on('newListener', (event) => {
-      if (event === 'message' || event === 'gap') this.#subscribe()
-    })
+  protected override onListener(event: string | symbol): void {
+    if (event === 'message' || event === 'gap') this.#subscribe()
   }
 
   #subscribe(): void {
@@ -267,7 +243,7 @@ export class Topic<T = Uint8Array>
       accepts: (stream, at) => started.has(stream) || (at >= since && Boolean(started.add(stream))),
       deliver: (message) => this.#deliver(message),
       emitGap: (gap) => this.#emitGapInOrder(gap),
-      close: this.#close,
+      close: () => void this.close(),
     }
     this.#queue = queue
     this.#host.subscribe(subscription)
@@ -293,7 +269,7 @@ export class Topic<T = Uint8Array>
   }
 
   #deliver(raw: RawMessage): void {
-    if (this.#isClosed || (raw.hops === 0 && this.#options.includeOwn === false)) return
+    if (this.isClosed || (raw.hops === 0 && this.#options.includeOwn === false)) return
     let message: Message<T>
     try {
       message = new Message(raw, this.#codec.decode(raw.payload))
@@ -306,9 +282,9 @@ export class Topic<T = Uint8Array>
   }
 
   #emitMessage(message: TopicMessage<T>): void {
-    if (this.#isClosed) return
+    if (this.isClosed) return
     for (const subscriber of this.#subscribers) subscriber.push(message)
-    if (this.listenerCount('message') > 0) safely(() => this.emit('message', message))
+    if (this.listenerCount('message') > 0) this.dispatch('message', message)
   }
 
   #emitGapInOrder(gap: TopicGap): void {
@@ -317,6 +293,6 @@ export class Topic<T = Uint8Array>
   }
 
   #emitGap(gap: TopicGap): void {
-    if (!this.#isClosed) safely(() => this.emit('gap', gap))
+    if (!this.isClosed) this.dispatch('gap', gap)
   }
 }

@@ -75,7 +75,7 @@ describe('seed discovery', () => {
     await using first = await createNode({ ...local, name: 'first' })
     await using node = await createNode({ ...local, name: 'node', join: ['exec:sleep 8', first.address] })
     const slowLookupWarning = new Promise((resolve) => node.once('warning', resolve))
-    expect(await Promise.race([slowLookupWarning, node.ready.then(() => node.members().length)])).toBe(2)
+    expect(await Promise.race([slowLookupWarning, node.ready().then(() => node.members().length)])).toBe(2)
   })
 
   it('retries until a source returns a seed', async () => {
@@ -86,7 +86,7 @@ describe('seed discovery', () => {
     await waitUntil('the first attempt fails', () => codes.length > 0)
     expect([node.members().length, codes]).toEqual([1, ['ERR_DISCOVERY']])
     writeFileSync(`${path}.later`, first.address)
-    await node.ready
+    await node.ready()
     expect(node.members()).toHaveLength(2)
   })
 })

@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay-common'
-import type { Host } from '../host/host.ts'
+import type { Host } from '../../host/host.ts'
 
 /** An asynchronous operation that can be canceled by an abort signal, by its owner, or by an idle timeout. */
 export class Operation {
@@ -68,37 +68,5 @@ export class Operation {
   dispose(): void {
     this.#clearTimer()
     this.#signal?.removeEventListener('abort', this.#onAbort)
-  }
-}
-
-/** Tracks pending operations so that they can be rejected together on close. */
-export class PendingOperations {
-  readonly #host: Host
-  readonly #pending = new Set<Operation>()
-
-  constructor(host: Host) {
-    this.#host = host
-  }
-
-  /**
-   * Runs an operation and returns its result.
-   *
-   * @throws {HearsayError} `ERR_ABORTED`, or the error passed to {@link rejectAll}.
-   */
-  async run<T>(start: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-    const operation = new Operation(this.#host, signal)
-    this.#pending.add(operation)
-    try {
-      operation.throwIfFailed()
-      return await operation.race(start())
-    } finally {
-      operation.dispose()
-      this.#pending.delete(operation)
-    }
-  }
-
-  /** Rejects all pending operations. */
-  rejectAll(error: HearsayError): void {
-    for (const operation of this.#pending) operation.fail(error)
   }
 }

@@ -1,0 +1,77 @@
+import { badOption, checkOptions, SIGNAL } from 'hearsay-common'
+import {
+  CODEC,
+  type Codec,
+  type CodecOption,
+  type Decoded,
+  decodeValue,
+  type Encodable,
+  encodeValue,
+  resolveCodec,
+} from '../../plugin-api/codec.ts'
+import { checkOpening, type Handle, HandlerHandle } from '../../plugin-api/handle.ts'
+import type { Context } from '../../plugin-api/context.ts'
+
+/** The `codec` option of a method: one codec for requests and responses, or one for each. */
+export type CallCodec = CodecOption | { readonly request: CodecOption; readonly response: CodecOption }
+
+/** The type of the requests or the responses that a {@link CallCodec} returns. */
+export type CallValue<C, Part extends 'request' | 'response'> = Decoded<C extends Record<Part, infer P> ? P : C>
+
+/** The type of the requests or the responses that a {@link CallCodec} takes. Bytes can be left out. */
+export type CallInput<C, Part extends 'request' | 'response'> =
+  | Encodable<CallValue<C, Part>>
+  | ([CallValue<C, Part>] extends [Uint8Array] ? void : never)
+
+/** Converts the requests or the responses of a method. */
+interface PartCodec {
+  /** Returns bytes that no later call overwrites. @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_NOT_PLAIN` */
+  encode(value: unknown): Uint8Array
+  /** @throws {HearsayError} `ERR_UNDECODABLE` */
+  decode(payload: Uint8Array): unknown
+}
+
+/** Returns whether a `codec` option has a codec for each part of a call. */
+export function hasParts(codec: unknown): codec is Readonly<Record<string, CodecOption | undefined>> {
+  return typeof codec === 'object' && codec !== null && ['request', 'response', 'state'].some((part) => part in codec)
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` */
+export function resolveCallCodec(codec: CallCodec = 'bytes'): Record<'request' | 'response', PartCodec> {
+  const parts = hasParts(codec) ? codec : { request: codec as CodecOption, response: codec as CodecOption }
+  const { request, response } = checkOptions(parts, { request: CODEC, response: CODEC }, 'codec')
+  return { request: partCodec(request, 'the request'), response: partCodec(response, 'the response') }
+}
+
+/**
+ * Implements `handle()` of a node or of a federation.
+ * @param register - Installs a handler of bytes, and returns a function that removes it.
+ */
+export function openHandler<Call>(
+  context: Context,
+  name: string,
+  handler: (request: never, call: Call) => unknown,
+  options: { readonly codec?: CallCodec | undefined; readonly signal?: AbortSignal | undefined },
+  register: (handler: (payload: Uint8Array, call: Call) => Promise<Uint8Array>) => () => void,
+): Handle {
+  checkOpening(context, { kind: 'method', name }, options, { codec: CODEC, signal: SIGNAL })
+  if (typeof handler !== 'function') throw badOption(`the handler for "${name}" must be a function`)
+  const { request, response } = resolveCallCodec(options.codec)
+  const onRequest = async (payload: Uint8Array, call: Call): Promise<Uint8Array> =>
+    response.encode(await handler(request.decode(payload) as never, call))
+  return new HandlerHandle(context, { kind: 'request', name, signal: options.signal }, onRequest, register)
+}
+
+/** The built-in codecs send an absent value as no bytes. */
+function partCodec(option: CodecOption = 'bytes', what: string): PartCodec {
+  const codec: Codec<unknown> = resolveCodec(option)
+  const hasUndefined = option === 'json' || option === 'structured'
+  return {
+    encode(value) {
+      if (value === undefined && typeof option === 'string') return new Uint8Array(0)
+      const bytes = encodeValue(codec, value)
+      return bytes === value ? bytes : new Uint8Array(bytes)
+    },
+    decode: (payload) => (hasUndefined && payload.length === 0 ? undefined : decodeValue(codec, payload, what)),
+  }
+}

@@ -1,0 +1,278 @@
+import { EventEmitter } from 'events'
+import { checkName, checkOptions, HearsayError, type NodeWarning, type Rules, WAIT_RULES } from 'hearsay-common'
+import { awaitReady, type ReadyCheck, safely, Waiters, type WaitOptions } from 'hearsay-common/io'
+import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type LeaveResult, type UnconfirmedState } from '../node/leave.ts'
+import type { Plugin } from '../node/plugin.ts'
+import type { Context } from './context.ts'
+import { NOT_JOINED } from './ready.ts'
+
+/** The events that every handle emits. */
+export interface HandleEvents {
+  /** One of the node's warnings, if it concerns this handle. The node emits it too. */
+  warning: [warning: NodeWarning]
+  /** The handle has closed, whether by `close()`, by its `signal` or with its node. Emitted once. */
+  close: []
+}
+
+/**
+ * What a node opens by name: a topic, a store, a ring and so on. All handles become ready, close and report problems in the
+ * same way. A plugin extends this class to open handles of its own.
+ *
+ * @example
+ * await using orders = node.topic('orders')
+ * orders.on('warning', ({ message }) => console.warn(message))
+ * await orders.ready({ timeoutMs: 5000 })
+ */
+export abstract class Handle<Events extends HandleEvents & Record<keyof Events, unknown[]> = HandleEvents>
+  extends EventEmitter<Events>
+  implements AsyncDisposable
+{
+  readonly name: string
+  readonly #context: Context
+  readonly #subject: string
+  readonly #signal: AbortSignal | undefined
+  readonly #close = (): void => void this.close().catch(() => {})
+  #waiters: Waiters | undefined
+  #stopObserving: (() => void) | undefined
+  #closing: Promise<LeaveResult> | undefined
+
+  /**
+   * @param kind - What the handle is, such as `'topic'`.
+   * @param signal - Closes the handle when aborted.
+   */
+  protected constructor(context: Context, kind: string, name: string, signal: AbortSignal | undefined) {
+    super()
+    this.name = name
+    this.#context = context
+    this.#subject = subjectOf(kind, name)
+    this.#signal = signal
+    this.#watchListeners()
+    signal?.addEventListener('abort', this.#close, { once: true })
+  }
+
+  /** Whether this handle, or its node, is closed or closing. */
+  get isClosed(): boolean {
+    return this.#closing !== undefined || this.#context.node.isClosed
+  }
+
+  /**
+   * Resolves when the handle's answers can be trusted, which each kind of handle defines. After a rejection, the handle
+   * keeps trying, and `ready()` can be called again.
+   *
+   * @param options - `timeoutMs` defaults to 60,000, and may be `Infinity`.
+   * @throws {HearsayError} `ERR_TIMEOUT`, with what is missing; `ERR_ABORTED`; `ERR_CLOSED`; `ERR_BAD_OPTION`.
+   * @example
+   * await node.topic('orders').ready({ timeoutMs: 5000 })
+   */
+  ready(options: WaitOptions = {}): Promise<void> {
+    return this.awaitReady(this.readyCheck(), options)
+  }
+
+  /**
+   * Closes the handle, and hands what it holds over to other members, as `node.leave()` does for the whole node. Pending
+   * calls reject with `ERR_CLOSED`, and iterators end. Further calls return the result of the first.
+   *
+   * @param options - They limit the wait for confirmations, which takes at most 10 seconds by default.
+   * @returns What no member confirmed. Unless it is on disk, each entry is also an `ERR_UNCONFIRMED` warning.
+   * @throws {HearsayError} `ERR_BAD_OPTION`, in which case the handle stays open.
+   * @example
+   * const { unconfirmed } = await node.topic('orders').close()
+   */
+  async close(options: LeaveOptions = {}): Promise<LeaveResult> {
+    checkOptions(options, WAIT_RULES)
+    if (this.#closing === undefined) {
+      // The promise must exist first, because releasing can call `close()` again.
+      let settle: (result: Promise<LeaveResult>) => void = () => {}
+      this.#closing = new Promise((resolve) => (settle = resolve))
+      settle(this.#release(options))
+    }
+    return this.#closing
+  }
+
+  /** Calls {@link close} at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  /** Removes listeners, like the method of `EventEmitter`. It does not close the handle. */
+  override removeAllListeners(...event: Parameters<EventEmitter<Events>['removeAllListeners']>): this {
+    super.removeAllListeners(...event)
+    if ((event as unknown[]).length === 0) this.#watchListeners()
+    return this
+  }
+
+  /** Releases the handle's resources, and returns what it could not hand over. Called once, also after the node has closed. */
+  protected abstract release(options: LeaveOptions): readonly UnconfirmedState[] | Promise<readonly UnconfirmedState[]>
+
+  /** Returns what `ready()` waits for. Default: the node. */
+  protected readyCheck(): ReadyCheck {
+    return { catchUp: () => this.#context.joined, describeWait: () => NOT_JOINED }
+  }
+
+  /** Implements `ready()`, for a handle whose check depends on further options. */
+  protected async awaitReady(check: ReadyCheck, options: WaitOptions): Promise<void> {
+    this.assertOpen()
+    this.#observe()
+    await awaitReady((this.#waiters ??= new Waiters(this.#context.host)), this.#subject, check, options)
+  }
+
+  /** Called before a listener is added, for a handle that starts work on demand. */
+  protected onListener(_event: string | symbol): void {}
+
+  /** Emits an event. An exception in a listener does not reach the caller. */
+  protected dispatch<K extends keyof Events & string>(event: K, ...args: Events[K]): void {
+    safely(() => (this as EventEmitter).emit(event, ...args))
+  }
+
+  /** @throws {HearsayError} `ERR_CLOSED` */
+  protected assertOpen(): void {
+    if (this.isClosed) throw this.closedError()
+  }
+
+  /** Returns the error for a call on a closed handle. */
+  protected closedError(): HearsayError {
+    return new HearsayError('ERR_CLOSED', `${this.#subject} is closed`)
+  }
+
+  async #release(options: LeaveOptions): Promise<LeaveResult> {
+    const { node, warn } = this.#context
+    this.#signal?.removeEventListener('abort', this.#close)
+    this.#waiters?.close(this.closedError())
+    try {
+      const unconfirmed = await this.release(options)
+      for (const { kind, name, message, isOnDisk } of node.isClosed ? [] : unconfirmed)
+        if (!isOnDisk) warn({ code: 'ERR_UNCONFIRMED', message, subject: subjectOf(kind, name) })
+      return { unconfirmed }
+    } finally {
+      this.#stopObserving?.()
+      safely(() => (this as EventEmitter).emit('close'))
+    }
+  }
+
+  #watchListeners(): void {
+    ;(this as EventEmitter).on('newListener', (event: string | symbol) => {
+      if (this.isClosed) return
+      if (event === 'warning' || event === 'close') this.#observe()
+      this.onListener(event)
+    })
+  }
+
+  /** The node keeps a handle only from here on, so that `node.topic(name).publish()` leaves nothing behind. */
+  #observe(): void {
+    this.#stopObserving ??= this.#context.use(observers).observe(this.#subject, {
+      onWarning: (warning) => safely(() => (this as EventEmitter).emit('warning', warning)),
+      onNodeClosed: this.#close,
+    })
+  }
+}
+
+/** The handle of a function that answers other members. Closing it removes the function, and waits for its running calls. */
+export class HandlerHandle<Args extends unknown[], Result> extends Handle {
+  readonly #context: Context
+  readonly #kind: string
+  readonly #remove: () => void
+  #running = 0
+
+  /** @param register - Installs a function that calls `handler`, and returns one that removes it. */
+  constructor(
+    context: Context,
+    { kind, name, signal }: { readonly kind: string; readonly name: string; readonly signal?: AbortSignal | undefined },
+    handler: (...args: Args) => Result,
+    register: (handler: (...args: Args) => Result) => () => void,
+  ) {
+    const remove = register((...args) => this.#track(handler(...args))) // if it throws, the signal gets no listener
+    super(context, kind, name, signal)
+    this.#context = context
+    this.#kind = kind
+    this.#remove = remove
+  }
+
+  protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
+    const { signal, timeoutMs = DEFAULT_LEAVE_TIMEOUT_MS } = options
+    const isIdle = (): boolean => this.#running === 0
+    this.#remove()
+    if (!isIdle() && !this.#context.node.isClosed)
+      await this.#context
+        .use(observers)
+        .polls.wait(isIdle, { signal, timeoutMs })
+        .catch(() => {})
+    if (isIdle()) return []
+    const message = `calls of the handler for "${this.name}" were still running when it was closed: allow more time`
+    return [{ kind: this.#kind, name: this.name, reason: 'timeout', isOnDisk: false, message }]
+  }
+
+  #track(result: Result): Result {
+    if (!(result instanceof Promise)) return result
+    const onSettled = (): void => void this.#running--
+    this.#running++
+    result.then(onSettled, onSettled)
+    return result
+  }
+}
+
+/**
+ * Validates a call that opens a handle.
+ *
+ * @param rules - They must include `signal`.
+ * @throws {HearsayError} `ERR_CLOSED`, `ERR_BAD_OPTION`, or `ERR_ABORTED` if the signal is already aborted.
+ */
+export function checkOpening<Options extends Pick<WaitOptions, 'signal'>>(
+  context: Context,
+  { kind, name, maxBytes }: { readonly kind: string; readonly name: string; readonly maxBytes?: number },
+  options: Options,
+  rules: Rules<Options>,
+): void {
+  context.assertOpen()
+  checkName(kind, name, maxBytes)
+  if (checkOptions(options, rules).signal?.aborted === true)
+    throw new HearsayError('ERR_ABORTED', `cannot open ${subjectOf(kind, name)}: the signal is already aborted`)
+}
+
+/** Creates the error for a name whose open handle excludes another. */
+export function alreadyOpen(kind: string, name: string, how = 'on this node'): HearsayError {
+  return new HearsayError(
+    'ERR_BUSY',
+    `${subjectOf(kind, name)} is already open ${how}: use that handle, or close it first`,
+  )
+}
+
+/** Returns a context whose warnings also reach the handles of one name. */
+export function handleContext<C extends Context>(context: C, kind: string, name: string): C {
+  return { ...context, warn: (warning: NodeWarning) => context.warn({ ...warning, subject: subjectOf(kind, name) }) }
+}
+
+/** Returns the `subject` of the warnings for a handle. */
+export function subjectOf(kind: string, name: string): string {
+  return `${kind} "${name}"`
+}
+
+interface Observer {
+  onWarning(warning: NodeWarning): void
+  onNodeClosed(): void
+}
+
+/** Connects a node's handles to its warnings and to its end. */
+const observers: Plugin<{ observe(subject: string, observer: Observer): () => void; readonly polls: Waiters }> = {
+  name: 'handle-observers',
+  isInternal: true,
+  setup(context) {
+    const bySubject = new Map<string | undefined, Set<Observer>>()
+    const polls = new Waiters(context.host, { pollMs: 10 })
+    context.onEvent((event) => {
+      if (event.type !== 'warning') return
+      for (const observer of bySubject.get(event.warning.subject) ?? []) observer.onWarning(event.warning)
+    })
+    context.hook('close', () => {
+      polls.close(new HearsayError('ERR_CLOSED', 'the node was closed'))
+      for (const group of bySubject.values()) for (const observer of group) observer.onNodeClosed()
+    })
+    return {
+      polls,
+      observe(subject, observer) {
+        const group = bySubject.get(subject) ?? new Set()
+        bySubject.set(subject, group.add(observer))
+        return () => void (group.delete(observer) && group.size === 0 && bySubject.delete(subject))
+      },
+    }
+  },
+}
