@@ -5,6 +5,24 @@ import type { ValueSync } from './value-sync.ts'
 import { WriterIdRelease } from './writer-id-release.ts'
 
 /**
+ * The states of a handover, in their usual order. The state is derived at each step, because a local change or the loss of
+ * a peer can return the handover to an earlier one.
+ */
+type State =
+  /** The type's own protocol, such as escrow, has something left to transfer. */
+  | 'settling'
+  /** Local updates wait for a writer id. */
+  | 'publishing'
+  /** No successor has confirmed the last local change. */
+  | 'copying'
+  /** The replica is durable, and a durable successor has yet to confirm. */
+  | 'copying-to-disk'
+  /** The replica is durable, but only in-memory successors have been found, and one of them has confirmed. */
+  | 'seeking-disk'
+  /** The data is safe. The writer ids are passing to a successor. */
+  | 'releasing'
+
+/**
  * Hands the state of a closing replica to a peer. Only a confirmation of a request that was sent after the closing began
  * counts, and only from a peer that is not closing. Two replicas that close together can therefore not rely on each other.
  * A durable replica needs the confirmation of a durable peer. If there is none, it hands over to an in-memory peer, and
@@ -57,30 +75,62 @@ export class Handover {
    * @param isPeriodic - Whether a timer caused the call, rather than a message.
    */
   step(isPeriodic: boolean, now: number): boolean {
-    const value = this.#value
     const successors = this.#successors
     this.#announce(successors.map(({ replica }) => replica))
-    if (this.#unconfirmed() !== undefined) {
-      // the type's protocol may need any peer, and the broadcast tree may not reach this node yet
-      this.#search.poll()
-      for (const peer of this.#search.found) if (isPeriodic || peer.confirmed < this.#changedAt) value.push(peer)
-      return false
+    const local = this.#localState
+    // Releasing the writer ids is a local change, so it comes before the look at what the peers have confirmed.
+    const isReleased = local === undefined && this.#release.step(successors, now)
+    const durable = successors.filter(({ isDurable }) => isDurable)
+    switch (local ?? this.#replicationState(durable)) {
+      case 'settling':
+        return this.#pushToAll(isPeriodic)
+      case 'publishing':
+        return false
+      case 'copying':
+        return this.#pushToOne(successors)
+      case 'copying-to-disk':
+        return this.#pushToOne(durable)
+      case 'seeking-disk':
+        this.#search.poll()
+        return this.#search.isComplete && this.#awaitRelease(isReleased)
+      case 'releasing':
+        return this.#awaitRelease(isReleased)
     }
-    if (value.replica.writerIds.hasDraft) return false
-    const isReleased = this.#release.step(successors, now)
-    const durable = this.#needsDisk ? successors.filter(({ isDurable }) => isDurable) : []
-    if (this.#isConfirmed && durable.length === 0) {
-      if (this.#needsDisk) this.#search.poll()
-      if (this.#needsDisk && !this.#search.isComplete) return false
-      if (value.replica.writerIds.holdsIds) this.#search.poll()
-      return isReleased
+  }
+
+  /** The state while the replica's own contents are not final. */
+  get #localState(): State | undefined {
+    if (this.#unconfirmed() !== undefined) return 'settling'
+    return this.#value.replica.writerIds.hasDraft ? 'publishing' : undefined
+  }
+
+  /** @param durable - The durable successors. */
+  #replicationState(durable: readonly ValuePeer[]): State {
+    if (this.#isConfirmed) {
+      if (!this.#needsDisk) return 'releasing'
+      return durable.length > 0 ? 'copying-to-disk' : 'seeking-disk'
     }
     // an in-memory copy is better than none if the durable peers do not respond
-    const prefersDisk = durable.length > 0 && (this.#isConfirmed || durable.some(({ tries }) => tries <= 1))
-    const targets = prefersDisk ? durable : successors
+    return this.#needsDisk && durable.some(({ tries }) => tries <= 1) ? 'copying-to-disk' : 'copying'
+  }
+
+  /** The type's protocol may need any peer, and the broadcast tree may not reach this node yet. */
+  #pushToAll(isPeriodic: boolean): false {
+    this.#search.poll()
+    for (const peer of this.#search.found) if (isPeriodic || peer.confirmed < this.#changedAt) this.#value.push(peer)
+    return false
+  }
+
+  #pushToOne(targets: readonly ValuePeer[]): false {
+    const value = this.#value
     if (targets.every(({ tries }) => tries > 0)) this.#search.poll()
     if (targets.length > 0 && !targets.some((peer) => value.isExchanging(peer))) value.push(leastTried(targets))
     return false
+  }
+
+  #awaitRelease(isReleased: boolean): boolean {
+    if (this.#value.replica.writerIds.holdsIds) this.#search.poll()
+    return isReleased
   }
 
   get #isConfirmed(): boolean {

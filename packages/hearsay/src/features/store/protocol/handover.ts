@@ -10,18 +10,21 @@ const MAX_ASKED = 3
 /** How a handover has ended. `'in-memory'` means that the replica is durable, but only an in-memory peer has confirmed. */
 export type HandoverResult = 'confirmed' | 'in-memory' | 'no-peer'
 
+/** `'copying'` until a peer confirms. A durable replica that an in-memory peer has confirmed is then `'seeking-disk'`. */
+type State = 'copying' | 'seeking-disk' | 'done'
+
 /** Makes one peer that is not leaving fetch all records of a replica that is about to close, and confirm it. */
 export class Handover {
   readonly #host: SyncHost
   readonly #isDurable: boolean
-  #onDone: ((result: HandoverResult) => void) | undefined
+  readonly #onDone: (result: HandoverResult) => void
   readonly #asked = new Set<PeerId>()
   /** The peers that have refused or failed since the last tick. */
   readonly #failed = new Set<PeerId>()
   /** The number of failures of each peer. */
   readonly #failures = new Map<PeerId, number>()
   #ticks = 0
-  #isInMemory = false
+  #state: State = 'copying'
 
   /**
    * @param isDurable - Whether the replica is on disk, in which case only a durable peer can take its place.
@@ -42,14 +45,14 @@ export class Handover {
   /** Takes the next step. Call it whenever a peer has appeared, changed its status or gone. */
   advance(maxAsked = 1): void {
     const { replica, peers } = this.#host
-    if (this.#onDone === undefined || this.#asked.size >= maxAsked) return
-    const isUseful = (peer: StorePeer): boolean => !this.#isInMemory || hasStatus(peer, 'durable') !== false
+    if (this.#state === 'done' || this.#asked.size >= maxAsked) return
+    const isUseful = (peer: StorePeer): boolean => this.#state === 'copying' || hasStatus(peer, 'durable') !== false
     const staying = peers.live.filter((peer) => hasStatus(peer, 'leaving') !== true && isUseful(peer))
     const candidates = staying.filter(({ id }) => !this.#asked.has(id) && !this.#failed.has(id))
     const [peer] = candidates.sort((a, b) => this.#costOf(a) - this.#costOf(b))
     if (peer !== undefined && replica.isLoaded) this.#ask(peer.id)
     else if (staying.length === 0 && this.#asked.size === 0 && this.#host.finishSearch() !== undefined)
-      this.#finish(this.#isInMemory ? 'in-memory' : 'no-peer')
+      this.#finish(this.#state === 'seeking-disk' ? 'in-memory' : 'no-peer')
   }
 
   #costOf(peer: StorePeer): number {
@@ -65,7 +68,7 @@ export class Handover {
       const known = this.#host.peers.get(peer)
       if (isStored && (!this.#isDurable || (known !== undefined && hasStatus(known, 'durable') === true)))
         return this.#finish('confirmed')
-      this.#isInMemory ||= isStored
+      if (isStored && this.#state === 'copying') this.#state = 'seeking-disk'
       this.#failed.add(peer)
       this.#failures.set(peer, (this.#failures.get(peer) ?? 0) + 1)
       this.advance()
@@ -73,8 +76,8 @@ export class Handover {
   }
 
   #finish(result: HandoverResult): void {
-    const onDone = this.#onDone
-    this.#onDone = undefined
-    onDone?.(result)
+    if (this.#state === 'done') return
+    this.#state = 'done'
+    this.#onDone(result)
   }
 }
