@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { createNode, type HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { TestProcess } from '../support/child-process.ts'
 import { waitUntil } from '../support/wait-until.ts'
+import { createDataNode, type DataNode } from '../support/data-node.ts'
 
 type Tags = Readonly<Record<string, string>>
 
@@ -48,7 +48,7 @@ export class HashicorpServer implements AsyncDisposable {
   readonly #folder = mkdtempSync(join(tmpdir(), 'hearsay-hashicorp-'))
   readonly #process: TestProcess
   readonly #httpPort: number
-  readonly #nodes: HearsayNode[] = []
+  readonly #nodes: DataNode[] = []
   /** The lines in which the server's gossip layers reported input that they could not decode. */
   readonly decodeErrors: string[] = []
 
@@ -83,10 +83,10 @@ export class HashicorpServer implements AsyncDisposable {
   }
 
   /** Joins a pool with a new node, and waits until the server lists it as alive with exactly its tags. */
-  async join(pool: Pool, name: string, tags: Tags): Promise<HearsayNode> {
+  async join(pool: Pool, name: string, tags: Tags): Promise<DataNode> {
     const { address, key } = pool
     const options = { name, tags, bind: '127.0.0.1:0', swim: SWIM, serf: { leavePropagateMs: 100 } }
-    const node = await createNode({ ...options, join: address, ...(key !== undefined && { key }) })
+    const node = await createDataNode({ ...options, join: address, ...(key !== undefined && { key }) })
     this.#nodes.push(node)
     await this.until(`${name} lists the server`, () => node.member(pool.serverName)?.status === 'alive')
     expect((await this.listed(pool, name, 'alive')).Tags).toEqual(tags)
@@ -107,7 +107,7 @@ export class HashicorpServer implements AsyncDisposable {
    * Joins a pool with three nodes, of which one leaves and one crashes, and checks what both sides see.
    * @returns The remaining node.
    */
-  async checkMembership(pool: Pool, suffix: string, tags: () => Tags): Promise<HearsayNode> {
+  async checkMembership(pool: Pool, suffix: string, tags: () => Tags): Promise<DataNode> {
     const stays = await this.join(pool, `stays${suffix}`, tags())
     const leaves = await this.join(pool, `leaves${suffix}`, tags())
     const crashes = await this.join(pool, `crashes${suffix}`, tags())

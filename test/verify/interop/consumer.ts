@@ -9,8 +9,10 @@ import type { Check, Report } from '../check.ts'
 const NODE_MAJORS = [20, 22, 24]
 const TOOLS = ['typescript@5.9.3', '@types/node@20.19.43', 'jest@30.2.0']
 const OPTIONAL_PEERS = ['lmdb', 'multicast-dns', 'socket.io-adapter', 'yjs']
-const MAX_PACKAGES = 5
-const MAX_MEGABYTES = 12
+const MAX_PACKAGES = 4
+const MAX_MEGABYTES = 11
+/** The minified bundle of an application that uses only the default plugins. */
+const MAX_BUNDLE_KILOBYTES = 590
 const ESBUILD = inProject('node_modules/.bin/esbuild')
 
 /** Imports every documented entry point that needs no optional peer. */
@@ -61,7 +63,7 @@ async function checkLibrary(project: Project, tarball: string, major: number, re
   await project.expectOutput(/^ok$/m, 'node', 'import.mjs')
   await project.expectOutput(/^ok$/m, 'node', '--no-experimental-require-module', 'require.cjs')
   await project.expectOutput(/hearsay\/src\/\S+\.ts:\d+/, 'node', '--enable-source-maps', 'stack-trace.mjs')
-  await checkBundles(project)
+  await checkBundles(project, report)
 
   const errors = await project.run('node', 'optional-peers.mjs')
   for (const peer of OPTIONAL_PEERS) {
@@ -97,7 +99,7 @@ function checkInstallation(modules: string, report: Report): void {
 }
 
 /** Each bundle runs in a folder from which no node_modules can be reached. */
-async function checkBundles(project: Project): Promise<void> {
+async function checkBundles(project: Project, report: Report): Promise<void> {
   for (const [entry, format, extension] of [
     ['import.mjs', 'cjs', 'cjs'],
     ['require.cjs', 'cjs', 'cjs'],
@@ -107,6 +109,19 @@ async function checkBundles(project: Project): Promise<void> {
     await project.run(ESBUILD, `${entry}`, '--bundle', '--platform=node', `--format=${format}`, `--outfile=${bundle}`)
     await project.expectOutput(/^ok$/m, 'node', bundle)
   }
+  const minimal = `${project.folder}-minimal.mjs`
+  await project.run(
+    ESBUILD,
+    'bundled.mjs',
+    '--bundle',
+    '--minify',
+    '--platform=node',
+    '--format=esm',
+    `--outfile=${minimal}`,
+  )
+  const kilobytes = statSync(minimal).size / 1000
+  report.figure('minimal application, minified', kilobytes, `kB (at most ${MAX_BUNDLE_KILOBYTES})`)
+  report.expect(kilobytes <= MAX_BUNDLE_KILOBYTES, `a minimal application bundles to ${kilobytes.toFixed(0)} kB`)
 }
 
 async function checkTypes(project: Project, programs: Readonly<Record<string, string>>): Promise<void> {

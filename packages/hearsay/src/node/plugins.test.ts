@@ -183,7 +183,7 @@ describe('a plugin', () => {
   it.each<[RegExp, unknown[]]>([
     [/plugins\[0\] is not a plugin: call it/, [notes]],
     [/plugins\[1\] is not a plugin/, [notes(), null]],
-    [/every node already has a plugin named "store"/, [plugin('store', () => ({}))]],
+    [/every node already has a plugin named "topics"/, [plugin('topics', () => ({}))]],
     [/two plugins are named "notes"/, [notes(), notes()]],
     [/"notes" and "memos" both have id 1000/, [notes(), notes({ name: 'memos' })]],
     [/adds "topic", which the node already has/, [plugin('p', () => ({ topic: 1 }))]],
