@@ -2,16 +2,18 @@ import { DurationHistogram } from 'hearsay-common'
 import { decodeTags } from '../codec/index.ts'
 import type { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
-import type { TransportEvent } from '../core/ports.ts'
-import type { SerfMember, SerfMemberEvent } from '../membership/serf/events.ts'
+import { type MembershipEvent, type TransportEvent } from '../core/ports.ts'
+import { type SerfEvent, type SerfMember, type SerfMemberEvent } from '../membership/serf/events.ts'
 import { LANES } from '../membership/serf/lanes.ts'
 import type { Member, MemberStatus, MembershipStats } from './api.ts'
 import type { MemberDirectory } from './directory.ts'
 import type { EventDispatcher } from './event-dispatcher.ts'
 import { formatInstance, readLocation, readTrailer, withoutTrailer } from './metadata.ts'
-import type { PluginMembership } from './plugin.ts'
+import type { Mounted } from './plugin.ts'
+import type { Swim } from '../membership/swim/swim.ts'
+import type { Serf } from '../membership/serf/serf.ts'
 
-type MembershipLayers = Pick<PluginMembership, 'swim' | 'serf'>
+type MembershipLayers = { readonly swim: Mounted<Swim, MembershipEvent>; readonly serf: Mounted<Serf, SerfEvent> }
 
 /** The member list that applications see. Turns the events of the membership layers into the node's events. */
 export class Members {

@@ -17,14 +17,13 @@ import type { Protocol } from '../core/protocol.ts'
 import type { Host } from '../host/host.ts'
 import type { SeedSource } from '../host/seed-source.ts'
 import type { SerfEvent } from '../membership/serf/events.ts'
-import type { Serf } from '../membership/serf/serf.ts'
 import type { Alive } from '../membership/swim/messages.ts'
-import type { Swim } from '../membership/swim/swim.ts'
 import type { Keyring } from '../transport/keyring.ts'
 import type { DrainOptions, Finding } from '../transport/ports.ts'
 import type { BaseNodeEvent } from './api.ts'
 import type { BaseNode } from './base-node.ts'
 import type { Drain } from './leave.ts'
+import type { SerfLayer, SwimLayer } from './membership-layers.ts'
 import type { NodeSettings } from './settings.ts'
 import type { Trust } from './trust.ts'
 
@@ -227,9 +226,9 @@ export interface PluginMembership {
   /** This node's peer id. */
   readonly self: PeerId
   /** The failure detector. It sees all members, including Serf and memberlist agents. */
-  readonly swim: Mounted<Swim, MembershipEvent>
+  readonly swim: Mounted<SwimLayer, MembershipEvent>
   /** The layer that tracks graceful leaves, and carries Serf's user events and queries. */
-  readonly serf: Mounted<Serf, SerfEvent>
+  readonly serf: Mounted<SerfLayer, SerfEvent>
   /**
    * Converts peer ids for codecs. The id of an address that no listed member has is eventually reassigned, so `pin` an id
    * that you keep for longer than its member is listed, and `unpin` it afterwards.
@@ -255,7 +254,7 @@ export interface PluginMembership {
    */
   addSeeds(next: (live: ReadonlySet<string> | undefined) => readonly string[]): void
   /**
-   * @internal Hides a member from the protocols without `bypassesQuarantine`, or ends that. It outlasts the member's
+   * Hides a member from the protocols without `bypassesQuarantine`, or ends that. It outlasts the member's
    * restarts. Call it outside of a layer's handler.
    */
   exclude(name: string, isExcluded: boolean): void

@@ -42,13 +42,14 @@ import type { LeaveOptions, LeaveResult } from './leave.ts'
 import { Members } from './members.ts'
 import { formatInstance, instanceIn, withoutTrailer, writeCluster, writeTrailer } from './metadata.ts'
 import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
-import type { AnyPlugin, MountedProtocol, MountOptions, PluginMembership, ProtocolPeers } from './plugin.ts'
+import type { AnyPlugin, Mounted, MountedProtocol, MountOptions, ProtocolPeers } from './plugin.ts'
 import { Readiness } from './readiness.ts'
 import { Rejoiner } from './rejoiner.ts'
 import { Seeds } from './seeds.ts'
 import { DEFAULT_PORT, isSameTags, type NodeSettings, packTags } from './settings.ts'
 import { SignedMembership } from './signed-membership.ts'
 import { bindInstance, Trust } from './trust.ts'
+import type { SerfEvent } from '../membership/serf/events.ts'
 
 /** The time limit for gossiping a graceful leave: two broadcasts and their propagation, plus a margin. */
 const LEAVE_TIMEOUT_MS = 15_000
@@ -88,7 +89,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   readonly #transport: NodeTransport
   readonly #layers: Layers
   readonly #swim: MountedLayer<Swim, MembershipEvent>
-  readonly #serf: PluginMembership['serf']
+  readonly #serf: Mounted<Serf, SerfEvent>
   readonly #directory: MemberDirectory
   readonly #members: Members
   readonly #events: EventDispatcher

@@ -126,6 +126,7 @@ export type {
   ProtocolEvent,
   ProtocolPeers,
 } from '../node/plugin.ts'
+export type { SerfLayer, SwimLayer } from '../node/membership-layers.ts'
 export type { NodeSettings } from '../node/settings.ts'
 export type { Trust } from '../node/trust.ts'
 export type { Signatures, SignedStatement, Signer, Statement, Verification } from '../core/signatures.ts'

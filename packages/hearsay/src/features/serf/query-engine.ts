@@ -4,7 +4,7 @@ import type { QueryEvent } from '../../membership/serf/events.ts'
 import type { Query, SerfMessage } from '../../membership/serf/messages.ts'
 import { defaultQueryTimeoutMs } from '../../membership/serf/queries.ts'
 import { matchesFilters } from '../../membership/serf/query-filter.ts'
-import type { Serf } from '../../membership/serf/serf.ts'
+import type { SerfLayer } from '../../node/membership-layers.ts'
 import type { Plugin, PluginContext } from '../../node/plugin.ts'
 import type { QueryOptions } from './query-api.ts'
 import { validateQuery, toQueryFilters, isInternal, PING } from './query-options.ts'
@@ -33,7 +33,7 @@ export function queryEngine(): Plugin<QueryEngine> {
 /** Tracks a node's outgoing queries as streams and dispatches its incoming queries. */
 export class QueryEngine {
   readonly #context: PluginContext
-  readonly #serf: Serf
+  readonly #serf: SerfLayer
   readonly #running = new Map<Query, { readonly stream: RunningQuery; readonly sentAt: number }>()
   readonly #handlers = new Map<string, InternalQueryHandler>()
   #listener: ((query: ReceivedQuery) => void) | undefined

@@ -90,7 +90,7 @@ export class NodeCluster {
       isInternal: true,
       setup: ({ node, membership: { swim, serf } }) => {
         this.#nodes[index] = node
-        this.layers[index] = { swim: swim.layer, serf: serf.layer }
+        this.layers[index] = { swim: swim.layer, serf: serf.layer } as MembershipLayers // experiments read their counters
         const listener = this.#onSerfEvent
         if (listener !== undefined) for (const type of SERF_EVENTS) serf.on(type, (event) => listener(index, event))
         return {}

@@ -1,0 +1,59 @@
+import type { PeerId } from '../core/env.ts'
+import type { Layer } from '../core/layer.ts'
+import type { AckPayloads, Membership, MemberView, SuspicionSink } from '../core/ports.ts'
+import type { SerfMessage } from '../membership/serf/messages.ts'
+import type { Queries } from '../membership/serf/queries.ts'
+import type { DetectionEvent } from '../membership/swim/detection-events.ts'
+import type { Alive, SwimMessage } from '../membership/swim/messages.ts'
+import type { ProbeCounters } from '../membership/detection/adaptive-threshold/network-quality.ts'
+
+/** SWIM, as plugins see it. Call the methods that send inside `context.run()`. */
+export interface SwimLayer extends Layer<SwimMessage>, Membership, SuspicionSink, AckPayloads {
+  /** This node's incarnation number. */
+  readonly incarnation: number
+  /** Whether the first peer that this node met had declared it dead, or did not know it. Undefined until then. */
+  readonly wasAbsent: boolean | undefined
+  /** The outcomes of this node's probes so far. */
+  readonly counters: ProbeCounters
+  /** Returns whether a live member has answered this node at its address. Without admission control, any name passes. */
+  isProven(node: string): boolean
+  /** Calls back if a member's address refuses a connection, which shows that its process has exited. */
+  checkExit(member: Pick<MemberView, 'node' | 'peer'>, onRefused: () => void): void
+  /** Suspects a live member at once if its address refuses a connection, as its next probe would. */
+  suspectIfExited(peer: PeerId): void
+  /** Sets the listener for the details of failure detection. The `diagnostics` plugin sets it. */
+  onDetection(listener: (event: DetectionEvent) => void): void
+  /** Adds a member, unless it is known, without gossiping it. For simulated clusters in which all nodes do the same. */
+  introduce(member: Alive): void
+}
+
+/** The Lamport times of Serf's intents, user events and queries. */
+type SerfClocks = Readonly<Record<'member' | 'event' | 'query', number>>
+
+/** Serf, as plugins see it. Call the methods that send inside `context.run()`. */
+export interface SerfLayer extends Layer<SerfMessage> {
+  /** The times of the next intent, event and query. */
+  readonly clocks: SerfClocks
+  /** The largest {@link sizeOf} that fits in a packet. */
+  readonly maxMessageBytes: number
+  /** Sends queries and their responses. Most plugins use `context.use(serf()).query()` instead. */
+  readonly queries: Pick<Queries, 'setTagMatcher' | 'compose' | 'send' | 'cancel' | 'composeResponse' | 'respond'>
+  /** Returns the encoded size of a message in bytes, as Serf counts it for its limits. */
+  sizeOf(message: SerfMessage): number
+  /** Returns whether a member has left or has been removed, even if this node has never listed it. */
+  hasLeft(node: string): boolean
+  /** Returns whether an operator has removed a member with `prune`, and it has not returned. */
+  isPruned(node: string): boolean
+  /** Marks a failed member as left. With `prune`, it is also unlisted. Calls back once that has been gossiped. */
+  remove(node: string, prune: boolean, onSent: () => void): void
+  /** Restores the clocks of a previous instance. Events and queries up to those times count as delivered. */
+  resume(seen: SerfClocks): void
+  /**
+   * Broadcasts a user event, which this node also receives. Returns its Lamport time.
+   * @param onSent - Called when the event leaves the gossip queue.
+   * @param isDelivered - Whether this node has already received it, through {@link deliverEvent}.
+   */
+  sendEvent(name: string, payload: Uint8Array, coalesce: boolean, onSent?: () => void, isDelivered?: boolean): number
+  /** Delivers a user event on this node only, and returns its Lamport time. */
+  deliverEvent(name: string, payload: Uint8Array, coalesce: boolean): number
+}
