@@ -16,7 +16,7 @@ const DEFENCES: Partial<Record<Attack, Defence>> = {
 export function byzantineCheck(name: string, lastSeed: number): Check {
   return seedCheck({
     name,
-    title: 'in strict mode, 15% and 30% of colluding attackers forge nothing, stop no message and frame nobody',
+    title: 'in strict mode, 15% and 30% of colluding attackers forge nothing, stop no message and frame no member',
     seeds: { small: 1, full: lastSeed },
     isCheap: (seed) => seed % 2 === 0,
     runSeed: (seed) => runPlan(planOf(seed)),

@@ -249,7 +249,10 @@ export class Application {
   #onMessage({ topic, received }: Subscription, { payload, from, sequence }: TopicMessage): void {
     const message = this.#history.published[idOf(payload)]
     if (message?.topic !== topic || message.process.name !== from || (message.sequence ?? sequence) !== sequence) {
-      return this.#onError('delivery', `nobody published message ${sequence} of ${from} on "${topic}" with its payload`)
+      return this.#onError(
+        'delivery',
+        `no node published message ${sequence} of ${from} on "${topic}" with its payload`,
+      )
     }
     message.sequence = sequence
     received.push({ message, at: this.#net.now })

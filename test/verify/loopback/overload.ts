@@ -30,7 +30,8 @@ const ALL: Phase = { name: 'all flood', isEverybody: true, offer: { topic: RATE 
 /** Floods among real processes. */
 export const check: Check = {
   name: 'overload',
-  title: 'under floods of 50,000 messages/s nobody fails, memory is bounded, a quiet topic flows, and service recovers',
+  title:
+    'under floods of 50,000 messages/s no member fails, memory is bounded, a quiet topic flows, and service recovers',
   async run(size, report, signal) {
     if (size === 'small') return withCluster(3, true, signal, (cluster) => runSmall(cluster, report))
     await withCluster(4, true, signal, async (cluster) => {

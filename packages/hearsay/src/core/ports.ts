@@ -348,7 +348,7 @@ export interface StateEvent extends LayerEvent {
   readonly join: boolean
   /** Whether this node started the exchange, and so chose the peer. */
   readonly isSolicited: boolean
-  /** Whether the peer has not shown that it knows this run of the node, so that the request may be a recording. */
+  /** Whether the peer has not shown that it knows this run of the node, so that the request may be a replay. */
   readonly mayBeReplay?: boolean
   readonly state: Message
 }

@@ -98,7 +98,7 @@ export class SignedMembership {
   readonly #prepared = new WeakMap<Uint8Array, Verification>()
   /** The members whose key has been revoked, while they are listed. */
   #revoked: readonly string[] = []
-  /** Whether the request that is being handled may be a recording. */
+  /** Whether the request that is being handled may be a replay. */
   #isReplayPossible = false
 
   constructor(owner: SignedMembershipOwner) {

@@ -26,7 +26,7 @@ const HANDSHAKE_LIMITS: SocketLimits = {
   maxSocketsPerHost: MAX_INBOUND,
   maxBytes: 0,
 }
-/** How many handshake records are remembered, so that a recording does not cost a key exchange each time. */
+/** How many handshake records are remembered, so that a replayed one does not cost a key exchange each time. */
 const MAX_SEEN_HANDSHAKES = 4096
 /** How long to wait before redialing a peer that does not support persistent connections. */
 const UNSUPPORTED_RETRY_MS = 60_000

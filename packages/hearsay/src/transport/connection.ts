@@ -59,7 +59,7 @@ export interface Failure extends SocketError {
 /** Receives the events of a {@link Connection}. Until the hello of an inbound connection, only three can occur. */
 export interface ConnectionListener {
   /**
-   * A dialer's handshake record is valid, though it may be a recording.
+   * A dialer's handshake record is valid, though it may be a replay.
    * @param message - The Noise message, which is empty without a key.
    * @throws WireError to close the connection before any key exchange is computed
    */

@@ -96,7 +96,7 @@ export interface BoundPacket {
   readonly dropCode: 'ERR_REPLAYED' | 'ERR_WRONG_RECEIVER' | undefined
 }
 
-/** Envelopes and packets in datagrams. Each is bound to its sender, its receiver and a counter, so a recording is of no use. */
+/** Envelopes and packets in datagrams. Each is bound to its sender, its receiver and a counter, so it cannot be replayed. */
 export class NativeDatagrams {
   readonly #context: TransportContext
   readonly #deliver: Deliver

@@ -179,7 +179,7 @@ export class Router implements SocketRouter {
     this.#endSearch(socket)
   }
 
-  /** The peer is about to follow this end's choice, unless the socket carries a recording. */
+  /** The peer is about to follow this end's choice, unless the socket carries a replay. */
   #closeLater(tcp: Socket, host: string): void {
     const { unauthenticated } = this.#context
     const slot = unauthenticated.add(host, (reason) => {

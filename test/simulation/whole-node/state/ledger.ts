@@ -218,7 +218,7 @@ export class Ledger {
       for (const value of values) {
         const write = this.find(object, key, value)
         if (write !== undefined) yield write
-        else this.#note('unwritten', `${holder.name} shows ${object}[${key}] = ${value}, which nobody wrote`)
+        else this.#note('unwritten', `${holder.name} shows ${object}[${key}] = ${value}, which no node wrote`)
       }
     }
   }

@@ -239,26 +239,26 @@ describe('a counter', () => {
 
   it('finds a spare id whose transfer it has missed', async () => {
     const net = dataNetwork()
-    const [holder, heir, writer] = (await net.createCluster(3)) as [DataNode, DataNode, DataNode]
+    const [holder, successor, writer] = (await net.createCluster(3)) as [DataNode, DataNode, DataNode]
     const [held, written] = [holder.crdt('hits', Counter), counterOf(writer)]
-    const undo = net.partition([writer], [holder, heir])
-    const first = heir.crdt('hits', Counter)
+    const undo = net.partition([writer], [holder, successor])
+    const first = successor.crdt('hits', Counter)
     first.value.add(1)
     await net.until(() => held.value.value === 1)
     await net.settle(first.close()) // its id goes to the holder
     undo()
     await net.until(() => written.value === 1)
     await net.advance(120_000) // anti-entropy has backed off
-    const kept = heir.crdt('hits', Counter)
+    const kept = successor.crdt('hits', Counter)
     await net.settle(kept.ready())
-    net.partition([writer], [holder, heir])
-    await net.settle(held.close()) // the id goes to the heir
+    net.partition([writer], [holder, successor])
+    await net.settle(held.close()) // the id goes to the successor
     await net.advance(100)
     net.resetConnections(writer)
     net.heal()
     await net.advance(10)
     written.add(1)
-    await expectTotal(net, [heir, writer], 2)
+    await expectTotal(net, [successor, writer], 2)
     expect(written.bytes).toBeLessThan(30)
   })
 

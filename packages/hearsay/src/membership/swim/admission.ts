@@ -17,9 +17,9 @@ const CHALLENGES_PER_PERIOD = 256
 const MAX_PENDING = 4096
 /** A listed member gets this many challenges, spread over the maximum suspicion timeout. The second one uses TCP. */
 const ATTEMPTS = 5
-/** A restriction ends after this many periods without unproven members or a flood of announcements. */
+/** Challenge mode ends after this many periods without unproven members or a flood of announcements. */
 const QUIET_PERIODS = 30
-/** Unproven members get one in this many probes during a restriction. */
+/** Unproven members get one in this many probes in challenge mode. */
 const PROBE_SHARE = 3
 
 type Attempts = { attempts: number; dueAt: number; isProbed: boolean }
@@ -37,7 +37,7 @@ export interface AdmissionOwner {
 /**
  * Keeps invented members from diluting the protocol. A member is proven once it has answered a ping at its address, and an
  * address proves one live member. Unproven members count like any other until most of a sample fails to answer. The node
- * is then restricted: it ignores and challenges unproven members, and adds only those that answer (see README.md).
+ * then enters challenge mode: it ignores and challenges unproven members, and adds only those that answer (see README.md).
  */
 export class Admission implements AdmissionRules {
   excluded = 0
@@ -46,7 +46,7 @@ export class Admission implements AdmissionRules {
   /** The name that each address has proven, by peer id. */
   readonly #proven: (string | undefined)[] = []
   #pending: BoundedMap<number, Alive | Pick<Alive, 'node' | 'peer'>> | undefined
-  /** The live unproven members, oldest first. Undefined unless the node is restricted. */
+  /** The live unproven members, oldest first. Undefined outside of challenge mode. */
   #unproven: Map<string, Attempts> | undefined
   #audit: { readonly nodes: readonly string[]; readonly endsAt: number; readonly newcomers: number } | undefined
   /** The challenges that each sender has caused in this period. */
@@ -54,7 +54,7 @@ export class Admission implements AdmissionRules {
   /** Time is counted in protocol periods. */
   #period = 0
   #nextAuditAt = 0
-  #restrictedUntil = 0
+  #challengeModeUntil = 0
   #newcomers = 0
   #probes = 0
   #isAuditWanted = false
@@ -132,7 +132,7 @@ export class Admission implements AdmissionRules {
   /** Reports no member to others until it has answered again. */
   forgetProofs(): void {
     this.#proven.length = 0
-    this.#advanceRestriction(this.#restrict())
+    this.#challengeUnproven(this.#enterChallengeMode())
   }
 
   /** Runs one protocol period. */
@@ -140,7 +140,7 @@ export class Admission implements AdmissionRules {
     this.#period++
     const isDue = (this.#isAuditWanted && this.#period >= this.#nextAuditAt) || this.#newcomers >= AUDIT.newcomers
     if (this.#unproven === undefined && isDue) this.#advanceAudit()
-    if (this.#unproven !== undefined) this.#advanceRestriction(this.#unproven)
+    if (this.#unproven !== undefined) this.#challengeUnproven(this.#unproven)
     this.#spent = undefined
     this.#unanswered = 0
   }
@@ -165,19 +165,19 @@ export class Admission implements AdmissionRules {
     this.#isAuditWanted = false
     this.#nextAuditAt = this.#period + AUDIT.pausePeriods
     if (!isFailing && gone <= Math.max(MAX_GONE, table.live)) return
-    this.#restrict()
+    this.#enterChallengeMode()
     emit(this.#context, { type: 'admission-restricted' })
   }
 
-  #restrict(): Map<string, Attempts> {
+  #enterChallengeMode(): Map<string, Attempts> {
     const { table } = this.#context
-    this.#restrictedUntil = this.#period + QUIET_PERIODS
+    this.#challengeModeUntil = this.#period + QUIET_PERIODS
     for (const row of table.rows()) if (!this.isProven(row)) this.#owner.stopGossip(table.node(row))
     return (this.#unproven = new Map())
   }
 
   /** Challenges the unproven members that are due, and removes those that have used up their attempts or are gone. */
-  #advanceRestriction(before: Map<string, Attempts>): void {
+  #challengeUnproven(before: Map<string, Attempts>): void {
     const { table, options } = this.#context
     const rows = [...table.rows()].filter((row) => table.isLive(row) && !this.isProven(row))
     const timeout = suspicionTimeoutMs(options.suspicionMult, table.live - rows.length, options.suspicionMaxTimeoutMult)
@@ -193,9 +193,9 @@ export class Admission implements AdmissionRules {
       state.dueAt = this.#period + (state.attempts === ATTEMPTS ? AUDIT.periods : timeout / (ATTEMPTS - 1))
     }
     table.removeWhere((row) => !this.isProven(row))
-    if (rows.length > 0 || this.#unanswered >= AUDIT.newcomers) this.#restrictedUntil = this.#period + QUIET_PERIODS
+    if (rows.length > 0 || this.#unanswered >= AUDIT.newcomers) this.#challengeModeUntil = this.#period + QUIET_PERIODS
     this.excluded = unproven.size
-    this.#unproven = this.#period < this.#restrictedUntil ? unproven : undefined
+    this.#unproven = this.#period < this.#challengeModeUntil ? unproven : undefined
     if (this.#unproven === undefined) this.#pending = undefined
   }
 

@@ -207,7 +207,7 @@ export class PushPullExchange {
     const isSolicited = theirs.tag === SWIM_TAGS.pushPullReply
     this.wasAbsent ??= !theirs.members.some(({ node, state }) => node === this.#context.node && state !== 'dead')
     const { node: self, table, selfRow } = this.#context
-    // the metadata holds the instance id, so no recording from an earlier run has it
+    // the metadata holds the instance id, so no replayed message from an earlier run has it
     const mayBeReplay =
       !isSolicited && !theirs.members.some(({ node, meta }) => node === self && sameBytes(meta, table.meta(selfRow)))
     const rejection = this.#mergeMembers(from, theirs.members, ours, isSolicited, mayBeReplay)

@@ -44,10 +44,10 @@ export interface Reserve {
 /** A witness's position on one reserve. */
 export interface Vote {
   readonly reserve: number
-  /** The total that the owner may withdraw. It is final while `heir` is set. */
+  /** The total that the owner may withdraw. It is final while `successor` is set. */
   readonly granted: number
   /** The witness that should inherit the reserve. A witness that names itself is a candidate. */
-  readonly heir: string | undefined
+  readonly successor: string | undefined
   /** The units that this witness has inherited. */
   readonly inherited: number | undefined
 }
@@ -108,7 +108,7 @@ export function writeAccount(into: ByteWriter, account: Account): void {
   writeMap(into, account.votes, (vote) => {
     into.integer(vote.reserve)
     into.integer(vote.granted)
-    into.text(vote.heir ?? '')
+    into.text(vote.successor ?? '')
     into.integer(Number(vote.inherited !== undefined))
     if (vote.inherited !== undefined) into.integer(vote.inherited)
   })
@@ -139,7 +139,7 @@ export function readAccount(from: ByteReader): Account {
     votes: readMap(from, () => ({
       reserve: from.integer('an id'),
       granted: from.integer('a limit'),
-      heir: from.text('an heir') || undefined,
+      successor: from.text('a successor') || undefined,
       inherited: from.integer('a flag', 0, 1) === 1 ? from.integer('an inheritance') : undefined,
     })),
   }

@@ -40,7 +40,7 @@ export function strandedUnits(ledger: EscrowLedger, self: string): Map<string, n
   return units
 }
 
-/** Returns the units in a stopped replica's reserve if enough of its witnesses are left to elect an heir, or else 0. */
+/** Returns the units in a stopped replica's reserve if enough of its witnesses are left to elect a successor, or else 0. */
 export function inheritableUnits(ledger: EscrowLedger, owner: string): number {
   const { reserve } = ledger.get(owner)
   if (reserve === undefined) return 0

@@ -186,7 +186,9 @@ describe.each<EscrowType>([BoundedCounter, Stock])('$kind', (type) => {
       reserve: optional(
         fc.record({ id: count, witnesses, deposited: count, requested: count, withdrawn: fc.constant(0) }),
       ),
-      votes: byName(fc.record({ reserve: count, granted: count, heir: optional(name), inherited: optional(count) })),
+      votes: byName(
+        fc.record({ reserve: count, granted: count, successor: optional(name), inherited: optional(count) }),
+      ),
     })
     fc.assert(
       fc.property(byName(account), byName(counter), (accounts, suspicions) => {

@@ -5,7 +5,7 @@ import { Tally } from './stock-votes.ts'
 /** The fraction of its units that a replica keeps outside its reserve. This bounds what a crash can lose. */
 const BALANCE_FRACTION = 1 / 4
 
-/** Returns the units in a replica's reserve that no heir has taken. */
+/** Returns the units in a replica's reserve that no successor has taken. */
 export function reserved(ledger: EscrowLedger, owner: string): number {
   const { reserve } = ledger.get(owner)
   return reserve === undefined ? 0 : remainder(reserve, new Tally(ledger, owner, reserve).inherited)

@@ -20,14 +20,14 @@ export class Tally {
     return grants[(witnesses.length - 1) >> 1] as number
   }
 
-  /** The units that an heir has taken, or undefined if none has. */
+  /** The units that a successor has taken, or undefined if none has. */
   get inherited(): number | undefined {
     return this.#reserve.witnesses.map((witness) => this.voteOf(witness)?.inherited).find((n) => n !== undefined)
   }
 
-  /** The first active witness that has named itself as the heir. */
+  /** The first active witness that has named itself as the successor. */
   get candidate(): string | undefined {
-    return this.#reserve.witnesses.find((name) => this.voteOf(name)?.heir === name && this.#ledger.isActive(name))
+    return this.#reserve.witnesses.find((name) => this.voteOf(name)?.successor === name && this.#ledger.isActive(name))
   }
 
   voteOf(witness: string): Vote | undefined {
@@ -35,10 +35,10 @@ export class Tally {
     return vote?.reserve === this.#reserve.id ? vote : undefined
   }
 
-  /** Returns whether a witness is active, and has neither voted for an heir nor granted everything. */
+  /** Returns whether a witness is active, and has neither voted for a successor nor granted everything. */
   canVote(witness: string): boolean {
-    const { granted, heir } = this.voteOf(witness) ?? {}
-    return this.#ledger.isActive(witness) && granted !== UNLIMITED && heir === undefined
+    const { granted, successor } = this.voteOf(witness) ?? {}
+    return this.#ledger.isActive(witness) && granted !== UNLIMITED && successor === undefined
   }
 
   /** Returns the units that `candidate` may inherit, or undefined unless more than half of the witnesses support it. */
@@ -50,27 +50,27 @@ export class Tally {
     return limit === undefined ? undefined : Math.max(0, deposited - limit)
   }
 
-  /** Returns a witness's limit. One whose vote can never support an heir has no reason to limit the owner. */
+  /** Returns a witness's limit. One whose vote can never support a successor has no reason to limit the owner. */
   grantOf(witness: string): number {
     const choice = this.#choiceOf(witness)
-    const { heir, granted } = this.voteOf(choice) ?? {}
-    if (heir === undefined && (granted === UNLIMITED || this.#ledger.get(choice).isLeaving)) return UNLIMITED
+    const { successor, granted } = this.voteOf(choice) ?? {}
+    if (successor === undefined && (granted === UNLIMITED || this.#ledger.get(choice).isLeaving)) return UNLIMITED
     return this.voteOf(witness)?.granted ?? 0
   }
 
   /** Follows a vote through the candidates that have withdrawn in favor of another. Without a vote, returns `witness`. */
   #choiceOf(witness: string): string {
     let choice = witness
-    for (let left = this.#reserve.witnesses.length; left > 0; left--) choice = this.voteOf(choice)?.heir ?? choice
+    for (let left = this.#reserve.witnesses.length; left > 0; left--) choice = this.voteOf(choice)?.successor ?? choice
     return choice
   }
 }
 
-/** Acts as a witness: grants withdrawals, votes for the heir of a stopped replica, and inherits if elected. */
+/** Acts as a witness: grants withdrawals, votes for the successor of a stopped replica, and inherits if elected. */
 export function castVotes(ledger: EscrowLedger, self: string, before: Account): Account {
   let account = before
   for (const [owner, vote] of account.votes) {
-    const isBinding = vote.heir !== undefined && (vote.heir !== self || vote.inherited !== undefined)
+    const isBinding = vote.successor !== undefined && (vote.successor !== self || vote.inherited !== undefined)
     if (!isVoteNeeded(ledger, owner, vote) || (account.isLeaving && !isBinding))
       account = { ...account, votes: withEntry(account.votes, owner, undefined) }
   }
@@ -94,19 +94,19 @@ export function isVoteNeeded(ledger: EscrowLedger, owner: string, vote: Vote): b
 /** Returns the new vote of `self`, or undefined if it stays as it is. */
 function nextVote(ledger: EscrowLedger, self: string, owner: string, reserve: Reserve): Vote | undefined {
   const tally = new Tally(ledger, owner, reserve)
-  const vote = tally.voteOf(self) ?? { reserve: reserve.id, granted: 0, heir: undefined, inherited: undefined }
+  const vote = tally.voteOf(self) ?? { reserve: reserve.id, granted: 0, successor: undefined, inherited: undefined }
   if (vote.granted === UNLIMITED || vote.inherited !== undefined) return undefined
   const { candidate } = tally
-  if (vote.heir === self) {
-    if (!ledger.isSuspected(owner)) return { ...vote, heir: undefined, granted: UNLIMITED }
+  if (vote.successor === self) {
+    if (!ledger.isSuspected(owner)) return { ...vote, successor: undefined, granted: UNLIMITED }
     const inherited = tally.inheritanceOf(self)
     if (inherited !== undefined) return { ...vote, inherited }
     const isOutranked = reserve.witnesses.indexOf(candidate ?? self) < reserve.witnesses.indexOf(self)
-    return isOutranked ? { ...vote, heir: candidate } : undefined
+    return isOutranked ? { ...vote, successor: candidate } : undefined
   }
-  if (vote.heir !== undefined) return undefined
-  if (candidate !== undefined) return { ...vote, heir: candidate }
+  if (vote.successor !== undefined) return undefined
+  if (candidate !== undefined) return { ...vote, successor: candidate }
   if (!ledger.isSuspected(owner))
     return reserve.requested > vote.granted ? { ...vote, granted: reserve.requested } : undefined
-  return reserve.witnesses.find((name) => tally.canVote(name)) === self ? { ...vote, heir: self } : undefined
+  return reserve.witnesses.find((name) => tally.canVote(name)) === self ? { ...vote, successor: self } : undefined
 }

@@ -66,7 +66,7 @@ describe('Stock', () => {
     expect(sold).toBe(75)
   })
 
-  it('elects another heir if the first two witnesses have crashed too', () => {
+  it('elects another successor if the first two witnesses have crashed too', () => {
     const all = shops('abcdef')
     const live = all.slice(3)
     all[0]?.value.add(100)
@@ -79,7 +79,7 @@ describe('Stock', () => {
     expect(live[1]?.value.take(100)).toMatchObject({ holders: [{ replica: 'd', rights: 75 }] })
   })
 
-  it('unfreezes a reserve whose witnesses are split between an heir and the live owner, and one of them is dead', () => {
+  it('unfreezes a reserve whose witnesses are split between a successor and the live owner, and one of them is dead', () => {
     const [a, b, c, d, e, f] = shops('abcdef') as [
       TestReplica,
       TestReplica,

@@ -10,7 +10,7 @@ import { castVotes } from './stock-votes.ts'
  *
  * A replica keeps at most a quarter of its rights available. The rest is a reserve, from which it withdraws only what
  * at least half of its two to five witnesses have granted. When the replica stops, a majority of the witnesses elect an
- * heir, which inherits the part of the reserve that they have not granted. With fewer than two other replicas
+ * successor, which inherits the part of the reserve that they have not granted. With fewer than two other replicas
  * there is no reserve, and a `Stock` behaves like a `BoundedCounter`.
  *
  * @example
