@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { cyclesRule, featuresRule, packagesRule, ranksRule, studiesRule } from './lint/import-rules.ts'
+import { cyclesRule, featuresRule, packagesRule, publicRule, ranksRule, studiesRule } from './lint/import-rules.ts'
 import { namesRule, portabilityRule, testsRule } from './lint/layout-rules.ts'
 import {
   anyRule,
@@ -64,9 +64,21 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
     },
   },
   {
+    rule: publicRule,
+    caught: {
+      'packages/agent/src/a.ts': "import 'hearsay/unstable'",
+      'packages/agent/src/b.ts': "await import('hearsay/unstable/node')",
+      'packages/extras/src/a/index.ts': "import '../../../hearsay/src/node/plugin.ts'",
+    },
+    allowed: {
+      'packages/agent/src/a.ts': "import 'hearsay/admin'\nimport 'hearsay-common'",
+      'packages/lab/src/cli/a.ts': "import 'hearsay/unstable'",
+    },
+  },
+  {
     rule: studiesRule,
     caught: {
-      'packages/lab/src/studies/a/app.ts': "import 'hearsay/internal'\nimport '../../layers/b.ts'",
+      'packages/lab/src/studies/a/app.ts': "import 'hearsay/unstable/node'\nimport '../../layers/b.ts'",
       'packages/lab/src/layers/b.ts': "import { Rng } from 'hearsay-common'",
     },
     allowed: {

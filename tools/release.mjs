@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { posix, resolve } from 'node:path'
 
 /** The published packages, each after its dependencies. */
-const PACKAGES = ['packages/hearsay', 'packages/agent', 'packages/lab']
+const PACKAGES = ['packages/hearsay', 'packages/extras', 'packages/agent', 'packages/lab']
 const CONSTANTS = ['packages/hearsay/src/node/version.ts', 'packages/agent/src/version.ts']
 const OPENAPI_DOCUMENT = 'packages/agent/openapi.json'
 
@@ -80,7 +80,8 @@ function filesAt(version) {
   const names = PACKAGES.map((directory) => readJson(`${directory}/package.json`).name)
   const update = (manifest) => {
     manifest.version = version
-    for (const name of names) if (manifest.dependencies?.[name] !== undefined) manifest.dependencies[name] = version
+    for (const ranges of [manifest.dependencies, manifest.peerDependencies])
+      for (const name of names) if (ranges?.[name] !== undefined) ranges[name] = version
   }
   const edit = (file, change) => {
     const value = readJson(file)

@@ -34,7 +34,7 @@ export function entryPoints() {
       .match(/[\w./-]+/g)
       .map((name) => ({ name, contents, stability, route: `/api/${name.replaceAll(/\W/g, '-')}` })),
   )
-  const names = Object.keys(EXPORTS).filter((name) => !name.includes('/internal'))
+  const names = Object.keys(EXPORTS).filter((name) => !/\/internal|-common|\/unstable/.test(name))
   const missing = names.filter((name) => !described.some((entry) => entry.name === name))
   if (missing.length > 0) throw new Error(`add ${missing.join(', ')} to the exports in docs/internals/architecture.md`)
   return described.filter(({ name }) => names.includes(name))

@@ -24,7 +24,7 @@ declare const likes: ReplicatedValue<GCounter>, agent: Agent, error: unknown, to
 declare const net: VirtualNetwork, a: typeof node, b: typeof node, c: typeof node
 declare const sim: Simulation, createLayer: LayerFactory, createSimulation: (trace?: TraceMode) => Simulation
 declare const items: ItemSet, key: Uint8Array, request: Uint8Array, send: (request: Uint8Array) => Promise<Uint8Array>
-declare const env: Env, sampler: PeerSampler, peers: PeerId[], swim: Swim
+declare const context: Context, env: Env, sampler: PeerSampler, peers: PeerId[], swim: Swim
 `
 
 const { paths } = JSON.parse(readFileSync(inProject('tsconfig.json'), 'utf8')).compilerOptions
@@ -33,7 +33,7 @@ const { paths } = JSON.parse(readFileSync(inProject('tsconfig.json'), 'utf8')).c
 export const ENTRY_POINTS: readonly { specifier: string; exported: [string, ExportedName][] }[] = Object.entries<
   [string]
 >(paths)
-  .filter(([specifier]) => !specifier.includes('/internal'))
+  .filter(([specifier]) => !/\/internal|-common|\/unstable\/node/.test(specifier))
   .map(([specifier, [file]]) => ({ specifier, exported: [...exportsOf(inProject(file))] }))
 
 /** Imports or declares every name that an example may assume. */
@@ -57,11 +57,13 @@ function withDynamicImports(code: string, file: string): string {
 }
 
 function sourceFiles(): string[] {
-  return ['packages/hearsay/src', 'packages/agent/src', 'packages/lab/src'].flatMap((folder) =>
-    readdirSync(inProject(folder), { recursive: true, encoding: 'utf8' })
-      .filter((file) => file.endsWith('.ts') && !file.endsWith('.test.ts'))
-      .map((file) => `${folder}/${file}`),
-  )
+  return ['common', 'hearsay', 'extras', 'agent', 'lab']
+    .map((name) => `packages/${name}/src`)
+    .flatMap((folder) =>
+      readdirSync(inProject(folder), { recursive: true, encoding: 'utf8' })
+        .filter((file) => file.endsWith('.ts') && !file.endsWith('.test.ts'))
+        .map((file) => `${folder}/${file}`),
+    )
 }
 
 /** If two entry points export the same name, the first one is imported. */

@@ -17,7 +17,7 @@ describe('docstring examples', () => {
 
   it.each(ENTRY_POINTS)('exist for the functions and classes of $specifier', ({ specifier, exported }) => {
     const required = exported.filter(([, { kind, isLayer }]) =>
-      specifier === 'hearsay/unstable' ? isLayer : kind === 'function' || kind === 'class',
+      specifier.endsWith('/unstable') ? isLayer : kind === 'function' || kind === 'class',
     )
     expect(required).not.toEqual([])
     expect(required.filter(([, { hasExample }]) => !hasExample).map(([name]) => name)).toEqual([])
@@ -30,6 +30,18 @@ describe('docstring examples', () => {
       { line: 3, code: 'a()\n  .b()' },
       { line: 8, code: 'd()' },
     ])
+  })
+})
+
+describe('the stable API of the library', () => {
+  const counts = ENTRY_POINTS.filter(({ specifier }) => /^hearsay(?:$|\/(?!unstable))/.test(specifier)).map(
+    ({ exported }) => exported.length,
+  )
+
+  it('has at most 150 exports in the main entry point, and 400 in all', () => {
+    expect(counts[0]).toBeGreaterThan(50)
+    expect(counts[0]).toBeLessThanOrEqual(150)
+    expect(counts.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(400)
   })
 })
 

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import { inProject } from '../support/project.ts'
 
 /** An `@example` block of a docstring. */
 export interface DocstringExample {
@@ -24,7 +25,7 @@ const DECLARATION = new RegExp(
   'gm',
 )
 const IMPORTED_TYPES = /^export type \{([^}]*)\}$/gm
-const RE_EXPORT = /^export (type )?(?:\*|\{([^}]*)\}) from '(\.[^']+)'/gm
+const RE_EXPORT = /^export (type )?(?:\*|\{([^}]*)\}) from '(\.[^']+|hearsay-common[^']*)'/gm
 
 /** Returns the `@example` blocks of a source file. A block ends at the next tag or at the end of its docstring. */
 export function examplesIn(source: string): DocstringExample[] {
@@ -37,7 +38,7 @@ export function examplesIn(source: string): DocstringExample[] {
 }
 
 /**
- * Returns the exports of a module by name, following relative re-exports. It matches patterns in the formatted source,
+ * Returns the exports of a module by name, following re-exports. It matches patterns in the formatted source,
  * because the compiler has no JavaScript API.
  *
  * @throws {Error} If the declaration of a re-exported name cannot be found.
@@ -46,7 +47,11 @@ export function exportsOf(file: string): Map<string, ExportedName> {
   const source = readFileSync(file, 'utf8')
   const exported = declarationsIn(source)
   for (const [, typeKeyword, list, path] of source.matchAll(RE_EXPORT)) {
-    const available = exportsOf(resolve(dirname(file), path as string))
+    const available = exportsOf(
+      path?.startsWith('.')
+        ? resolve(dirname(file), path)
+        : inProject(`packages/common/src${path?.slice('hearsay-common'.length)}/index.ts`),
+    )
     for (const item of list?.match(/\w[\w ]*/g) ?? available.keys()) {
       const [, modifier, name = '', alias = name] = /^(type )?(\w+)(?: as (\w+))?/.exec(item) ?? []
       const found = available.get(name)

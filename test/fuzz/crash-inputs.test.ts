@@ -1,12 +1,14 @@
 import { describe, expect, it } from 'vitest'
 import { PacketCodec, StreamCodec, WireError, type WireOptions } from '../../packages/hearsay/src/codec/index.ts'
-import { AddressBook, type Message, PACKET, type Packet, packet } from '../../packages/hearsay/src/core/index.ts'
+import { AddressBook } from '../../packages/hearsay/src/core/address-book.ts'
+import type { Message } from '../../packages/hearsay/src/core/index.ts'
+import { PACKET, type Packet, packet } from '../../packages/hearsay/src/core/message.ts'
 import { type Alive, type PushPull, SWIM_TAGS } from '../../packages/hearsay/src/membership/swim/messages.ts'
 import { NodeCrypto } from '../../packages/hearsay/src/platform/node-crypto.ts'
 import { Keyring } from '../../packages/hearsay/src/transport/keyring.ts'
 import { fromHex, loadVectors, type Vector } from '../vectors/vector-files.ts'
-import { dangerInPacket, dangerInStream } from './dangers.ts'
 import { CRASH_INPUTS, encryptedCrashInputs } from './crash-inputs.ts'
+import { dangerInPacket, dangerInStream } from './dangers.ts'
 
 const book = new AddressBook()
 const PLAIN: WireOptions = { book, bindPort: () => 7946 }

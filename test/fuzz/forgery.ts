@@ -1,5 +1,7 @@
 import { PacketCodec, StreamCodec, WireError, type WireOptions } from '../../packages/hearsay/src/codec/index.ts'
-import { AddressBook, type Message, PACKET, type Packet, type PeerId } from '../../packages/hearsay/src/core/index.ts'
+import { AddressBook } from '../../packages/hearsay/src/core/address-book.ts'
+import type { Message, PeerId } from '../../packages/hearsay/src/core/index.ts'
+import { PACKET, type Packet } from '../../packages/hearsay/src/core/message.ts'
 import { SWIM_TAGS, type SwimMessage } from '../../packages/hearsay/src/membership/swim/messages.ts'
 
 /**

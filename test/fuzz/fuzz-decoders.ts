@@ -13,7 +13,9 @@ import {
   WireError,
   type WireOptions,
 } from '../../packages/hearsay/src/codec/index.ts'
-import { AddressBook, type Message, PACKET, type Packet } from '../../packages/hearsay/src/core/index.ts'
+import { AddressBook } from '../../packages/hearsay/src/core/address-book.ts'
+import type { Message } from '../../packages/hearsay/src/core/index.ts'
+import { PACKET, type Packet } from '../../packages/hearsay/src/core/message.ts'
 import { ALERTMANAGER_PARTS } from '../../packages/hearsay/src/features/alertmanager/protocol/codec/part-format.ts'
 import { type Ack, SWIM_TAGS } from '../../packages/hearsay/src/membership/swim/messages.ts'
 import { heapInUse } from '../support/heap.ts'

@@ -1,6 +1,7 @@
 import { Redis } from 'ioredis'
 import { it as base, describe, expect } from 'vitest'
-import { type Cache, type CacheOptions, type CacheRedis, cache } from '../../packages/hearsay/src/plugins/index.ts'
+import type { CacheRedis } from '../../packages/hearsay/src/features/cache/api.ts'
+import { type Cache, cache, type CacheOptions } from '../../packages/hearsay/src/plugins/index.ts'
 import { virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { PeerServer } from '../support/peer-server.ts'
 import { requirePeer } from '../support/skips.ts'

@@ -5,7 +5,12 @@ import { inProject } from '../support/project.ts'
 import { type ProgramResult, runProgram } from '../support/run-program.ts'
 
 /** The folders of the published packages. */
-export const PACKAGE_FOLDERS: readonly string[] = ['packages/hearsay', 'packages/agent', 'packages/lab']
+export const PACKAGE_FOLDERS: readonly string[] = [
+  'packages/hearsay',
+  'packages/extras',
+  'packages/agent',
+  'packages/lab',
+]
 
 /** The files that contain the version. */
 export const VERSIONED_FILES: readonly string[] = [

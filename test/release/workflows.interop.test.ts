@@ -65,7 +65,7 @@ describe('a release with the real npm and a local registry', () => {
     expect([...uploads.keys()]).toEqual(['hearsay'])
     refused = ''
     expect(await repository.release(['publish', 'out'], env)).toMatchObject({ code: 0, stderr: '' })
-    expect([...uploads.keys()]).toEqual(['hearsay', 'hearsay-agent', 'hearsay-lab'])
+    expect([...uploads.keys()]).toEqual(['hearsay', 'hearsay-extras', 'hearsay-agent', 'hearsay-lab'])
     const agent = uploads.get('hearsay-agent')?.versions[VERSION]
     expect(agent).toMatchObject({
       repository: { url: 'git+https://git.example/acme/gossip.git', directory: 'packages/agent' },

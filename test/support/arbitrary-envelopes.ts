@@ -1,57 +1,53 @@
 import fc from 'fast-check'
 import { MsgpackWriter } from 'hearsay-common/msgpack'
+import type { Message, Protocol } from 'hearsay/core'
 import { CLOCK_PROTOCOL, CLOCK_TAGS } from '../../packages/extras/src/clock/protocol.ts'
 import { Addresses } from '../../packages/hearsay/src/codec/memberlist/addresses.ts'
+import { type Envelope, envelope, readEnvelope, writeEnvelope } from '../../packages/hearsay/src/core/protocol.ts'
+import { AGGREGATION_TAGS } from '../../packages/hearsay/src/features/aggregate/protocol/messages.ts'
+import { AGGREGATION_PROTOCOL } from '../../packages/hearsay/src/features/aggregate/protocol/protocol.ts'
 import {
   INVALIDATION_PROTOCOL,
   INVALIDATION_TAGS,
 } from '../../packages/hearsay/src/features/cache/protocol/messages.ts'
 import { CATALOG_PROTOCOL, CATALOG_TAGS } from '../../packages/hearsay/src/features/catalog/protocol/protocol.ts'
+import { CRDT_TAGS } from '../../packages/hearsay/src/features/crdt/protocol/messages.ts'
+import { CRDT_PROTOCOL } from '../../packages/hearsay/src/features/crdt/protocol/protocol.ts'
 import {
   CONFIRM_PROTOCOL,
   CONFIRM_TAGS,
   digestOf,
 } from '../../packages/hearsay/src/features/cross-validation/protocol.ts'
 import { AUDIT_PROTOCOL, EVIDENCE_PROTOCOL } from '../../packages/hearsay/src/features/evidence/protocol/protocol.ts'
+import {
+  PARTITION_TAGS,
+  type PartitionMessage,
+} from '../../packages/hearsay/src/features/partition/protocol/messages.ts'
+import { PARTITION_PROTOCOL } from '../../packages/hearsay/src/features/partition/protocol/protocol.ts'
+import { PAYLOADS_TAGS } from '../../packages/hearsay/src/features/payloads/protocol/messages.ts'
+import { PAYLOADS_PROTOCOL } from '../../packages/hearsay/src/features/payloads/protocol/protocol.ts'
 import { QUARANTINE_PROTOCOL } from '../../packages/hearsay/src/features/reputation/protocol/protocol.ts'
 import { RING_PROTOCOL, RING_TAGS } from '../../packages/hearsay/src/features/ring/protocol/protocol.ts'
 import { RPC_PROTOCOL } from '../../packages/hearsay/src/features/rpc/protocol.ts'
+import { STORES_TAGS } from '../../packages/hearsay/src/features/store/protocol/messages.ts'
+import { STORE_PROTOCOL } from '../../packages/hearsay/src/features/store/protocol/protocol.ts'
+import { STORE_TAGS } from '../../packages/hearsay/src/features/store/protocol/replica/messages.ts'
+import { FLOW_TAGS } from '../../packages/hearsay/src/features/topics/protocol/flow-control/messages.ts'
+import { FLOW_PROTOCOL } from '../../packages/hearsay/src/features/topics/protocol/flow-control/protocol.ts'
+import { TOPIC_TAGS } from '../../packages/hearsay/src/features/topics/protocol/messages.ts'
+import { TOPIC_PROTOCOL } from '../../packages/hearsay/src/features/topics/protocol/protocol.ts'
+import { TRACE_TAGS } from '../../packages/hearsay/src/features/topics/protocol/tracing/messages.ts'
+import { TRACE_PROTOCOL } from '../../packages/hearsay/src/features/topics/protocol/tracing/protocol.ts'
+import { HEARTBEAT_TAGS } from '../../packages/hearsay/src/membership/detection/phi/heartbeats/messages.ts'
+import { HEARTBEAT_PROTOCOL } from '../../packages/hearsay/src/membership/detection/phi/heartbeats/protocol.ts'
+import { HYPARVIEW_TAGS } from '../../packages/hearsay/src/replication/overlay/protocol/hyparview/messages.ts'
+import { HYPARVIEW_PROTOCOL } from '../../packages/hearsay/src/replication/overlay/protocol/hyparview/protocol.ts'
+import { PLUMTREE_TAGS } from '../../packages/hearsay/src/replication/overlay/protocol/plumtree/messages.ts'
+import { PLUMTREE_PROTOCOL } from '../../packages/hearsay/src/replication/overlay/protocol/plumtree/protocol.ts'
+import { RENDEZVOUS_TAGS } from '../../packages/hearsay/src/replication/rendezvous/protocol/messages.ts'
+import { RENDEZVOUS_PROTOCOL } from '../../packages/hearsay/src/replication/rendezvous/protocol/protocol.ts'
 import { TUNNEL_PROTOCOL, TUNNEL_TAGS } from '../../packages/hearsay/src/transport/tunnel-protocol.ts'
 import * as protocols from '../../packages/hearsay/src/unstable.ts'
-import {
-  AGGREGATION_PROTOCOL,
-  AGGREGATION_TAGS,
-  PAYLOADS_PROTOCOL,
-  PAYLOADS_TAGS,
-  type Envelope,
-  envelope,
-  FLOW_PROTOCOL,
-  FLOW_TAGS,
-  HEARTBEAT_PROTOCOL,
-  HEARTBEAT_TAGS,
-  HYPARVIEW_PROTOCOL,
-  HYPARVIEW_TAGS,
-  type Message,
-  PARTITION_PROTOCOL,
-  PARTITION_TAGS,
-  type PartitionMessage,
-  PLUMTREE_PROTOCOL,
-  PLUMTREE_TAGS,
-  type Protocol,
-  RENDEZVOUS_PROTOCOL,
-  RENDEZVOUS_TAGS,
-  STORE_PROTOCOL,
-  STORE_TAGS,
-  STORES_TAGS,
-  TOPIC_PROTOCOL,
-  TOPIC_TAGS,
-  TRACE_PROTOCOL,
-  TRACE_TAGS,
-  CRDT_PROTOCOL,
-  CRDT_TAGS,
-  readEnvelope,
-  writeEnvelope,
-} from '../../packages/hearsay/src/unstable.ts'
 import { CYCLON_TAGS } from '../../packages/lab/src/protocols/cyclon/messages.ts'
 import { CYCLON_PROTOCOL } from '../../packages/lab/src/protocols/cyclon/protocol.ts'
 import { EAGER_PUSH_TAGS } from '../../packages/lab/src/protocols/eager-push/messages.ts'

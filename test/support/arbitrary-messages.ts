@@ -1,6 +1,7 @@
 import fc from 'fast-check'
-import { AddressBook, type Message, type PeerId } from '../../packages/hearsay/src/core/index.ts'
 import type { WireOptions } from '../../packages/hearsay/src/codec/index.ts'
+import { AddressBook } from '../../packages/hearsay/src/core/address-book.ts'
+import type { Message, PeerId } from '../../packages/hearsay/src/core/index.ts'
 import { type QueryFilter, SERF_TAGS } from '../../packages/hearsay/src/membership/serf/messages.ts'
 import { MEMBER_STATES, type MemberRecord, SWIM_TAGS } from '../../packages/hearsay/src/membership/swim/messages.ts'
 

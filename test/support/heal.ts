@@ -1,4 +1,4 @@
-import type { Swim } from '../../packages/hearsay/src/unstable.ts'
+import type { Swim } from '../../packages/hearsay/src/membership/swim/swim.ts'
 import type { Simulation } from '../../packages/hearsay/src/sim/index.ts'
 import type { ObservedCluster } from '../../packages/lab/src/experiments/scenario/agreement.ts'
 import { nodeName } from '../../packages/lab/src/layers/membership.ts'

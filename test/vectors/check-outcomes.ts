@@ -1,4 +1,4 @@
-import { type GoCodec, mapOf, MsgpackReader, text } from 'hearsay-common/msgpack'
+import { COORDINATE, type GoCodec, mapOf, MsgpackReader, text } from 'hearsay-common/msgpack'
 import {
   PacketCodec,
   StreamCodec,
@@ -8,7 +8,7 @@ import {
 } from '../../packages/hearsay/src/codec/index.ts'
 import * as swim from '../../packages/hearsay/src/codec/memberlist/bodies.ts'
 import * as serf from '../../packages/hearsay/src/codec/serf/bodies.ts'
-import { AddressBook } from '../../packages/hearsay/src/core/index.ts'
+import { AddressBook } from '../../packages/hearsay/src/core/address-book.ts'
 import { vectorCipher } from './vector-cipher.ts'
 import { difference, fromHex, loadOutcomeCases, type OutcomeCase } from './vector-files.ts'
 
@@ -61,7 +61,7 @@ const TARGETS: Readonly<Record<string, unknown>> = {
   query: serf.QUERY,
   userEvent: serf.USER_EVENT,
   pushPull: serf.STATE,
-  coordinate: serf.COORDINATE,
+  coordinate: COORDINATE,
   tags: mapOf(text),
 }
 

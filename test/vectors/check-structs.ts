@@ -1,4 +1,4 @@
-import { encodeValue, type GoCodec, MsgpackReader } from 'hearsay-common/msgpack'
+import { COORDINATE, encodeValue, type GoCodec, MsgpackReader } from 'hearsay-common/msgpack'
 import { CHECKSUM_SIZE, skipChecksum } from '../../packages/hearsay/src/codec/frame/checksum.ts'
 import { readCompound } from '../../packages/hearsay/src/codec/frame/compound.ts'
 import { COMPRESS_BODY } from '../../packages/hearsay/src/codec/frame/compression.ts'
@@ -131,7 +131,7 @@ export class StructCheck {
     if (tree['serfMeta'] !== undefined) this.#meta(bytesOf((tree['body'] as Tree)['Meta']), tree['serfMeta'] as Tree)
     if (tree['serfCoordinate'] !== undefined) {
       const payload = bytesOf((tree['body'] as Tree)['Payload'])
-      this.struct(serf.COORDINATE as GoCodec<unknown>, payload.subarray(1), tree['serfCoordinate'], 'coordinate')
+      this.struct(COORDINATE as GoCodec<unknown>, payload.subarray(1), tree['serfCoordinate'], 'coordinate')
     }
   }
 

@@ -16,7 +16,7 @@ interface EntryPoint {
 }
 
 /**
- * Returns the API report of every entry point that is not internal, by file name. It reads the built declarations.
+ * Returns the API report of every stable entry point, by file name. It reads the built declarations.
  * A type that a signature uses but that its entry point does not export is listed once, without `export`.
  */
 export function buildReports(root: string): Map<string, string> {
@@ -37,7 +37,7 @@ function entryPointsOf(folder: string): EntryPoint[] {
   const { name, exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest
   return Object.entries(exports).flatMap(([path, target]) => {
     const types = typeof target === 'string' ? undefined : (target.require ?? target).types
-    if (types === undefined || path.startsWith('./internal')) return []
+    if (types === undefined || /^\.\/(?:internal|unstable)/.test(path)) return []
     return { specifier: name + path.slice(1), folder, declarations: join(folder, types) }
   })
 }

@@ -6,6 +6,7 @@ import type { Rule } from './rule.ts'
 const PURE_PACKAGES =
   /^(?:@noble\/hashes\/|@bufbuild\/protobuf\/wire$|hearsay\/core$|hearsay(?:-extras)?\/unstable$|hearsay-common(?:\/msgpack|\/protobuf)?$)/
 
+const LIBRARY = 'packages/hearsay/'
 const STUDY = /^packages\/lab\/src\/studies\/[^/]+\//
 /** The code that runs studies and reads their data. It is not part of any study's application. */
 const STUDY_HARNESS = /^packages\/lab\/src\/studies\/[^/]+$/
@@ -34,6 +35,25 @@ export const featuresRule: Rule = {
           const advice = `import it from ${feature}/index.ts, and export it there`
           return { file: path, line, problem: `${file} is private to its feature`, advice }
         }),
+      ),
+}
+
+/** Shows that the public API is enough for a daemon and for plugins of any size. */
+export const publicRule: Rule = {
+  name: 'public imports',
+  description: 'the agent and the extras import only the stable entry points of the library',
+  find: (project) =>
+    ranked(project)
+      .filter(({ path }) => /^packages\/(?:agent|extras)\//.test(path))
+      .flatMap(({ path, imports }) =>
+        imports
+          .filter(({ specifier, file }) => specifier.startsWith('hearsay/unstable') || file?.startsWith(LIBRARY))
+          .map(({ line, specifier }) => ({
+            file: path,
+            line,
+            problem: `"${specifier}" is not a stable entry point`,
+            advice: 'use the public API, and extend it if something is missing',
+          })),
       ),
 }
 
@@ -69,7 +89,7 @@ export const studiesRule: Rule = {
       for (const next of importedSources(source, byPath)) if (!STUDY_HARNESS.test(next.path)) reached.add(next)
     return [...reached].flatMap(({ path, imports }) =>
       imports
-        .filter(({ specifier }) => /^hearsay(?:-agent)?\/internal/.test(specifier))
+        .filter(({ specifier }) => /^hearsay(?:-agent\/internal|-common|\/unstable\/node)/.test(specifier))
         .map(({ line, specifier }) => ({
           file: path,
           line,
@@ -80,7 +100,7 @@ export const studiesRule: Rule = {
   },
 }
 
-export const importRules: readonly Rule[] = [ranksRule, featuresRule, cyclesRule, packagesRule, studiesRule]
+export const importRules: readonly Rule[] = [ranksRule, featuresRule, publicRule, cyclesRule, packagesRule, studiesRule]
 
 /** Tests are exempt from the import rules. */
 function ranked(project: Project): Source[] {

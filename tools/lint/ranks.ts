@@ -27,9 +27,10 @@ const RANKS: Readonly<Record<string, number>> = {
   'hearsay/testing': 11,
   'hearsay/adapters': 11,
   'hearsay/index.ts': 12,
-  'hearsay/internal.ts': 12,
+  'hearsay/admin.ts': 12,
   'hearsay/plugin-api.ts': 12,
   'hearsay/unstable.ts': 12,
+  'hearsay/unstable-node.ts': 12,
 
   'extras/*/protocol': 3,
   'extras/reconcile': 3,

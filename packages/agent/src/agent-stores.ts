@@ -1,8 +1,9 @@
 import { tmpdir } from 'node:os'
 import { type Codec, HearsayError, type OpenStoreOptions, type ReplicatedStore, type StoreInfo } from 'hearsay'
 import { nearest } from 'hearsay-common'
-import { resolveCodec } from 'hearsay/internal'
+import { resolveCodec } from 'hearsay/plugin-api'
 import { RequestError } from './http/request-error.ts'
+import type { AgentNode } from './options.ts'
 import {
   hasLastingFolder,
   labelStoreFolder,
@@ -12,7 +13,6 @@ import {
   storeFolder,
 } from './store-folders.ts'
 import { invitationsOf } from './store-invitations.ts'
-import type { AgentNode } from './options.ts'
 
 /** Options for a store that the agent opens. The store is persistent if the agent has a `dataDir`. */
 export type AgentStoreOptions = Omit<OpenStoreOptions, 'durable' | 'signal'>

@@ -10,8 +10,9 @@ import {
   type ReplicatedStore,
 } from 'hearsay'
 import { checkOptions, TIMEOUT } from 'hearsay-common'
-import { DEFAULT_LEAVE_TIMEOUT_MS } from 'hearsay/internal'
-import type { AnyPlugin, StrongStore } from 'hearsay/plugins'
+import { DEFAULTS } from 'hearsay/admin'
+import type { AnyPlugin } from 'hearsay/plugin-api'
+import type { StrongStore } from 'hearsay/plugins'
 import { checkAccess } from './access/agent-access.ts'
 import { AgentServers } from './agent-servers.ts'
 import { AgentStores } from './agent-stores.ts'
@@ -215,7 +216,7 @@ export class Agent implements AsyncDisposable {
       version: VERSION,
       pid: process.pid,
       uptimeMs: this.#uptimeMs(),
-      leaveTimeoutMs: this.#options.leaveTimeoutMs ?? DEFAULT_LEAVE_TIMEOUT_MS,
+      leaveTimeoutMs: this.#options.leaveTimeoutMs ?? DEFAULTS.leaveTimeoutMs,
       profile,
       dialect,
       encrypted: this.node.keys.ring.length > 0,

@@ -1,8 +1,8 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { LmdbStorage } from 'hearsay/internal'
 import { beforeEach, describe, expect, it } from 'vitest'
+import { LmdbStorage } from '../../hearsay/src/platform/storage/lmdb-storage.ts'
 import { type AgentOptions, createAgent } from './agent.ts'
 
 let dataDir = ''

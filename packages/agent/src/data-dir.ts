@@ -3,8 +3,8 @@ import { access, constants, readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { HearsayError } from 'hearsay'
 import { fileError, writeFileAtomically } from 'hearsay-common/io'
-import { NODE_FILES } from 'hearsay-common/node'
-import { checkFolder, createFolder, LmdbStorage } from 'hearsay/internal'
+import { createFolder, NODE_FILES } from 'hearsay-common/node'
+import { checkFolder, lockFolder } from 'hearsay/admin'
 import { catalog } from 'hearsay/plugins'
 import { assertFormat } from './services/journal.ts'
 import { listStoreFolders, storeFolder } from './store-folders.ts'
@@ -15,18 +15,18 @@ const FORMAT = 1
 /**
  * Creates the data directory if it is missing, and locks it. Unless this agent can use all of it, no data is changed.
  *
- * @returns The lock. It is an empty database, whose lock works across containers and ends with the process.
+ * @returns The lock.
  * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BUSY`, `ERR_CORRUPT`, `ERR_DISK_FULL`, `ERR_FILE` or `ERR_UNSUPPORTED`.
  */
 export async function openDataDir(path: string, datacenter = 'dc1'): Promise<{ close(): Promise<void> }> {
   catalog({ datacenter }) // validates the name before it is recorded
   const file = join(path, '.meta.json')
-  let lock: LmdbStorage | undefined
+  let lock: { close(): Promise<void> } | undefined
   try {
     await createFolder(resolve(path))
     await access(path, constants.R_OK | constants.W_OK | constants.X_OK)
     const isRecorded = await checkMetadata(file, path, datacenter)
-    lock = await LmdbStorage.open(join(path, '.lock'), { onFailure() {} })
+    lock = await lockFolder(join(path, '.lock'))
     const stores = (await listStoreFolders(path)).map((name) => storeFolder(path, name))
     const [external, strong] = [join(path, '.external-nodes'), join(path, '.strong-store')]
     for (const folder of [...stores, external, strong])

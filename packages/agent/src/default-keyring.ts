@@ -3,8 +3,7 @@ import { copyFile, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger, NodeOptions } from 'hearsay'
 import { fileError } from 'hearsay-common/io'
-import { NODE_FILES } from 'hearsay-common/node'
-import { hashKey, parseKey, readKeyHistory, readKeyringFile, writeKeyringFile } from 'hearsay/internal'
+import { parseKey, readKeyring, writeKeyring } from 'hearsay/admin'
 
 /**
  * Returns the keyring file in a data directory, which is named after the configured keys. When they change, a keyring that
@@ -45,8 +44,13 @@ function idOf(keys: readonly (string | Uint8Array)[]): string {
   return createHash('sha256').update(texts.join()).digest('hex').slice(0, 8)
 }
 
+function hashKey(key: Uint8Array): string {
+  return createHash('sha256').update(key).digest('hex')
+}
+
 function hasHeld(path: string, keys: readonly Uint8Array[]): boolean {
-  const held = [...(readKeyringFile(NODE_FILES, path) ?? []).map(hashKey), ...readKeyHistory(NODE_FILES, path).retired]
+  const keyring = readKeyring(path)
+  const held = [...keyring.keys.map(hashKey), ...keyring.retired]
   return keys.some((key) => held.includes(hashKey(key)))
 }
 
@@ -55,15 +59,14 @@ function hasHeld(path: string, keys: readonly Uint8Array[]): boolean {
  * dropped only if the keyring has not changed at runtime. The rename commits the move, so a crash loses nothing.
  */
 async function carryOver(from: string, to: string, configured: Uint8Array[], files: readonly string[]): Promise<void> {
-  const ring = readKeyringFile(NODE_FILES, from) ?? []
-  const { retired } = readKeyHistory(NODE_FILES, from)
+  const { keys: ring, retired } = readKeyring(from)
   const isCurrent = (key: Uint8Array): boolean => !retired.includes(hashKey(key))
   const kept = ring.filter((key) => !from.endsWith(idOf(ring)) || configured.map(hashKey).includes(hashKey(key)))
   const primary = [...configured.slice(0, 1).filter(isCurrent), ...ring.slice(0, 1)].slice(0, 1)
   const keys = new Map([...primary, ...kept, ...configured.filter(isCurrent)].map((key) => [hashKey(key), key]))
   const companions = files.filter((file) => file.startsWith(`${from}.`))
   for (const file of companions) await copyFile(file, to + file.slice(from.length))
-  await writeKeyringFile({ files: NODE_FILES, port: 0 }, from, [...keys.values()])
+  await writeKeyring(from, [...keys.values()])
   await rename(from, to)
   for (const file of companions) await rm(file, { force: true })
 }

@@ -1,5 +1,5 @@
 import type { Finding } from 'hearsay'
-import type { Plugin } from 'hearsay/plugins'
+import type { Plugin } from 'hearsay/plugin-api'
 
 /** The lasting faults of an agent's parts, which its node reports as findings. A part deletes its entry when it recovers. */
 export type Faults = Map<object, Finding>

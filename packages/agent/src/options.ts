@@ -1,17 +1,18 @@
 import type { HearsayNode, NodeOptions } from 'hearsay'
-import { type AnyPlugin, catalog, type CatalogOptions, crdt, federation, payloads, store } from 'hearsay/plugins'
+import type { AnyPlugin } from 'hearsay/plugin-api'
+import { catalog, type CatalogOptions, crdt, federation, payloads, store } from 'hearsay/plugins'
 import type { AgentStoreOptions } from './agent-stores.ts'
+import { bootId } from './boot.ts'
 import type { AclOptions } from './consul/acl.ts'
 import type { DnsOptions } from './dns/dns-options.ts'
 import type { AgentFederationOptions, WanOptions } from './federation/wan-node.ts'
-import { bootId } from './boot.ts'
 import type { HandlerOptions } from './handlers/handler-options.ts'
 import type { HttpsFiles } from './http/https.ts'
 import type { KubernetesOptions } from './kubernetes/options.ts'
 import { kubernetesPlugins } from './kubernetes/plugin.ts'
 import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
-import type { StrongStoreOptions } from './strong/options.ts'
 import type { ServiceOptions } from './services/api.ts'
+import type { StrongStoreOptions } from './strong/options.ts'
 
 type AgentPlugins = readonly ReturnType<
   typeof store | typeof crdt | typeof payloads | typeof catalog | typeof federation

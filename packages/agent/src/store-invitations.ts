@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { sampleItems } from 'hearsay-common'
-import { type Plugin, type PluginContext, rpc } from 'hearsay/plugins'
+import type { Plugin, PluginContext } from 'hearsay/plugin-api'
+import { rpc } from 'hearsay/plugins'
 import type { AgentNode } from './options.ts'
 
 const METHOD = 'hearsay.agent.open-store'

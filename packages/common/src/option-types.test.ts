@@ -1,11 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import { ACCRUAL_DEFAULTS, LwwMap, type NodeOptions, PROFILES, SERF_DEFAULTS } from '../../hearsay/src/index.ts'
+import { dataNetwork } from '../../../test/support/data-node.ts'
+import { RETENTION_DEFAULTS } from '../../hearsay/src/features/topics/protocol/options.ts'
+import { LwwMap, type NodeOptions, PROFILES } from '../../hearsay/src/index.ts'
+import { ACCRUAL_DEFAULTS } from '../../hearsay/src/membership/detection/phi/evidence/options.ts'
+import { SERF_DEFAULTS } from '../../hearsay/src/membership/serf/options.ts'
+import { BASE_OPTION_RULES } from '../../hearsay/src/node/settings.ts'
 import { createNode } from '../../hearsay/src/platform/create-node.ts'
 import { checkNodeOptions } from '../../hearsay/src/platform/options.ts'
 import { DEFAULT_PLUGIN_OPTION_RULES } from '../../hearsay/src/plugins/default-plugins.ts'
-import { RETENTION_DEFAULTS } from '../../hearsay/src/features/topics/protocol/options.ts'
-import { BASE_OPTION_RULES } from '../../hearsay/src/node/settings.ts'
-import { dataNetwork } from '../../../test/support/data-node.ts'
 
 /** Passes a value that only untyped code could pass. */
 const untyped = (value: unknown): never => value as never

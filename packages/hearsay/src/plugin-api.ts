@@ -1,10 +1,19 @@
-/** What a plugin needs from the library. This module also loads in a browser. */
-export { STORE_DEFAULTS } from './features/store/protocol/replica/options.ts'
-export { ReplicatedStore } from './features/store/replicated-store.ts'
-export { validateAckOptions } from './features/store/validate-options.ts'
+/** What a plugin needs. The built-in plugins and `hearsay-extras` are written with it. It also loads in a browser. */
+
+// Plugins
+export type { Signatures, Statement } from './core/signatures.ts'
 export type { Host } from './host/host.ts'
+export type { BaseNode } from './node/base-node.ts'
+export type { Drain } from './node/leave.ts'
+export type { SerfLayer, SwimLayer } from './node/membership-layers.ts'
+export type { AnyPlugin, MountedProtocol, Plugin, PluginContext, ProtocolEvent, ProtocolPeers } from './node/plugin.ts'
+export type { Trust } from './node/trust.ts'
+export type { Context } from './plugin-api/context.ts'
+
+// Helpers
+export { STORE_DEFAULTS } from './features/store/protocol/replica/options.ts'
+export { validateAckOptions } from './features/store/validate-options.ts'
 export { formatInstance } from './node/metadata.ts'
-export type { MountedProtocol, Plugin, PluginContext, ProtocolEvent } from './node/plugin.ts'
 export { BestEffortDrain } from './plugin-api/best-effort-drain.ts'
 export {
   CODEC,
@@ -16,7 +25,7 @@ export {
   resolveCodec,
   type TypedCodec,
 } from './plugin-api/codec.ts'
-export { type Context, guarded, memberOf, nameOf, warnOfCallback } from './plugin-api/context.ts'
+export { guarded, memberOf, nameOf, warnOfCallback } from './plugin-api/context.ts'
 export { alreadyOpen, Handle, handleContext, type HandleEvents } from './plugin-api/handle.ts'
 export { Iterators } from './plugin-api/iterators.ts'
 export { assertCanSend, ConnectionEnv, formatId, PublishQueue } from './plugin-api/sending.ts'

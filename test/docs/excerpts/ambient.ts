@@ -1,6 +1,10 @@
 import { writeFileSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
-import type { Env, LayerFactory, PeerId, Simulation, TraceMode } from 'hearsay/unstable'
+import type { Plugin } from 'hearsay/plugin-api'
+import type { Env, PeerId } from 'hearsay/core'
+import type { LayerFactory } from '../../../packages/hearsay/src/sim/engine/sim-node.ts'
+import type { Simulation } from '../../../packages/hearsay/src/sim/engine/simulation.ts'
+import type { TraceMode } from '../../../packages/hearsay/src/sim/trace/recorder.ts'
 import { extras, hearsay, loadAgent, plugins, reconcile, testing, unstable } from './library.ts'
 
 /** Lets time pass while an example waits, and makes the other members produce what its loops wait for. */
@@ -8,6 +12,7 @@ type Step = () => Promise<unknown>
 
 const KEY = new Uint8Array(16).fill(7)
 const define = (values: object): void => void Object.assign(globalThis, values)
+const defineContext: Plugin = { name: 'example', setup: (context) => (define({ context }), {}) }
 const pause: Step = () => setTimeout(10)
 
 /** Defines the variables that a docstring example assumes, and its files. `docstring-examples.ts` declares their types. */
@@ -21,7 +26,7 @@ export async function defineAmbient(source: string): Promise<Step> {
   if (uses('agent')) await defineAgent()
   if (/operator\.(?:key|pub)/.test(source)) await defineStrictNode()
   else if (uses('net')) await defineNetwork(source)
-  else if (uses('node topic store session gauge likes')) return defineCluster(source)
+  else if (uses('node topic store session gauge likes context')) return defineCluster(source)
   return pause
 }
 
@@ -102,7 +107,7 @@ async function defineCluster(source: string): Promise<Step> {
     key: new Uint8Array(16).fill(1),
     ...(source.includes('node.partition') && { partition: { expected: names.length } }),
     ...(source.includes('node.alertmanager') && { dialect: 'alertmanager' as const }),
-    plugins: [clock(), endpointState(), gossipsub(), mailbox(), relay(), rumor()],
+    plugins: [clock(), endpointState(), gossipsub(), mailbox(), relay(), rumor(), ...(i === 0 ? [defineContext] : [])],
   }))
   const [node, peer, , last] = nodes as [(typeof nodes)[0], (typeof nodes)[0], unknown, (typeof nodes)[0]]
   const settle = <T>(promise: Promise<T>): Promise<T> => net.settle(promise)

@@ -1,7 +1,7 @@
 // Runs examples of the API reference on a private machine, one after the other. The arguments are their compiled files.
 import { mkdirSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
-import type { Plugin, PluginContext } from 'hearsay/plugins'
+import type { Plugin, PluginContext } from 'hearsay/plugin-api'
 import { defineAmbient } from './ambient.ts'
 import { testing } from './library.ts'
 import { startSeed, startServers } from './servers.ts'

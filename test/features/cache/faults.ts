@@ -1,5 +1,6 @@
 import { randomInt, Rng } from 'hearsay-common'
-import { type Cache, cache, HearsayError } from '../../../packages/hearsay/src/plugins/index.ts'
+import { HearsayError } from 'hearsay/core'
+import { type Cache, cache } from '../../../packages/hearsay/src/plugins/index.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import type { RunOutcome } from '../../support/seed.ts'
 

@@ -1,15 +1,13 @@
-import { Plumtree } from '../../../packages/hearsay/src/replication/overlay/protocol/plumtree/plumtree.ts'
-import {
-  HYPARVIEW_PROTOCOL,
-  PLUMTREE_PROTOCOL,
-  RENDEZVOUS_PROTOCOL,
-  CRDT_PROTOCOL,
-} from '../../../packages/hearsay/src/unstable.ts'
-import { HyParView } from '../../../packages/hearsay/src/replication/overlay/protocol/hyparview/hyparview.ts'
-import { Participants } from '../../../packages/hearsay/src/replication/overlay/protocol/participants.ts'
-import { Rendezvous } from '../../../packages/hearsay/src/replication/rendezvous/protocol/rendezvous.ts'
-import { HybridClock } from '../../../packages/hearsay/src/replication/clocks/hybrid-clock.ts'
 import { CrdtReplicator } from '../../../packages/hearsay/src/features/crdt/protocol/crdt-replicator.ts'
+import { CRDT_PROTOCOL } from '../../../packages/hearsay/src/features/crdt/protocol/protocol.ts'
+import { HybridClock } from '../../../packages/hearsay/src/replication/clocks/hybrid-clock.ts'
+import { HyParView } from '../../../packages/hearsay/src/replication/overlay/protocol/hyparview/hyparview.ts'
+import { HYPARVIEW_PROTOCOL } from '../../../packages/hearsay/src/replication/overlay/protocol/hyparview/protocol.ts'
+import { Participants } from '../../../packages/hearsay/src/replication/overlay/protocol/participants.ts'
+import { Plumtree } from '../../../packages/hearsay/src/replication/overlay/protocol/plumtree/plumtree.ts'
+import { PLUMTREE_PROTOCOL } from '../../../packages/hearsay/src/replication/overlay/protocol/plumtree/protocol.ts'
+import { RENDEZVOUS_PROTOCOL } from '../../../packages/hearsay/src/replication/rendezvous/protocol/protocol.ts'
+import { Rendezvous } from '../../../packages/hearsay/src/replication/rendezvous/protocol/rendezvous.ts'
 import { LayerCluster } from '../../../packages/lab/src/layers/layer-cluster.ts'
 import { mountMembership, nodeName } from '../../../packages/lab/src/layers/membership.ts'
 import type { Plan } from '../../support/fault-plan.ts'

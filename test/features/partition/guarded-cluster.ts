@@ -2,7 +2,7 @@ import type { PartitionGuardEvent } from '../../../packages/hearsay/src/features
 import type { RepairProgress } from '../../../packages/hearsay/src/features/partition/protocol/messages.ts'
 import type { PartitionOptions } from '../../../packages/hearsay/src/features/partition/protocol/options.ts'
 import { PartitionGuard } from '../../../packages/hearsay/src/features/partition/protocol/partition-guard.ts'
-import { PARTITION_PROTOCOL } from '../../../packages/hearsay/src/unstable.ts'
+import { PARTITION_PROTOCOL } from '../../../packages/hearsay/src/features/partition/protocol/protocol.ts'
 import type { NetworkOptions } from '../../../packages/hearsay/src/sim/index.ts'
 import { uniformPeerSampler } from '../../../packages/lab/src/experiments/cluster/uniform-peer-sampler.ts'
 import { LayerCluster } from '../../../packages/lab/src/layers/layer-cluster.ts'

@@ -1,4 +1,5 @@
-import { BYTES, defineProtocol, list, type Plugin, record, UINT } from '../../../packages/hearsay/src/plugins/index.ts'
+import { BYTES, defineProtocol, list, record, UINT } from 'hearsay/core'
+import type { Plugin } from 'hearsay/plugin-api'
 
 interface Sizes {
   readonly tag: 0

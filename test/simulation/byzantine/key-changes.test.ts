@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { decodeKeyResponse, encodeKeyRequest } from '../../../packages/hearsay/src/codec/index.ts'
-import type { HearsayNode, RotateOptions } from '../../../packages/hearsay/src/index.ts'
-import type { PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
 import { signKeyChange } from '../../../packages/hearsay/src/features/keys/authorization.ts'
+import type { RotateOptions } from '../../../packages/hearsay/src/features/keys/key-api.ts'
 import { KEY_QUERIES } from '../../../packages/hearsay/src/features/keys/key-query-handlers.ts'
 import { queryEngine } from '../../../packages/hearsay/src/features/serf/query-engine.ts'
+import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
+import type { PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { fingerprint } from '../../../packages/hearsay/src/transport/keyring.ts'
 

@@ -1,9 +1,11 @@
 import { decodeUtf8, randomInt, Rng, sampleItems, shuffle } from 'hearsay-common'
+import type { AnyPlugin } from 'hearsay/plugin-api'
 import { encodeTags } from '../../../packages/hearsay/src/codec/index.ts'
 import { lastOf } from '../../../packages/hearsay/src/features/topics/protocol/batch.ts'
 import { GCounter, type Topic } from '../../../packages/hearsay/src/index.ts'
 import { withoutTrailer } from '../../../packages/hearsay/src/node/metadata.ts'
-import { type AnyPlugin, type CatalogApi, catalog } from '../../../packages/hearsay/src/plugins/index.ts'
+import { catalog, type CatalogApi } from '../../../packages/hearsay/src/plugins/index.ts'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../support/data-node.ts'
 import type { RunOutcome } from '../../support/seed.ts'
 import { type CrdtForger, crdtForger } from './crdt.ts'
 import { type EvidenceAttack, evidenceAttacker, withoutEvidence } from './evidence.ts'
@@ -18,7 +20,6 @@ import {
   storeForger,
 } from './stores.ts'
 import { type TopicAttack, topicAttacker, withText } from './topics.ts'
-import { type DataNetwork, dataNetwork, type DataNode } from '../../support/data-node.ts'
 
 /** What an attacker does once it has turned. Every attacker also drops what it should pass on. */
 export const ATTACKS = [

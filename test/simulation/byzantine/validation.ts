@@ -1,4 +1,6 @@
 import { encodeUtf8 } from 'hearsay-common'
+import type { PeerId } from 'hearsay/core'
+import type { Plugin, PluginContext } from 'hearsay/plugin-api'
 import {
   CONFIRM_PROTOCOL,
   CONFIRM_TAGS,
@@ -7,7 +9,7 @@ import {
 } from '../../../packages/hearsay/src/features/cross-validation/protocol.ts'
 import { TOPIC_PROTOCOL } from '../../../packages/hearsay/src/features/topics/protocol/protocol.ts'
 import type { Topics } from '../../../packages/hearsay/src/features/topics/protocol/topics.ts'
-import { type PeerId, type Plugin, type PluginContext, topics } from '../../../packages/hearsay/src/plugins/index.ts'
+import { topics } from '../../../packages/hearsay/src/plugins/index.ts'
 
 /** The methods of a {@link lyingConfirmer}. */
 export interface LyingConfirmer {

@@ -1,10 +1,10 @@
-import { planNode } from 'hearsay/internal'
 import { virtualNetwork } from 'hearsay/testing'
+import { planNode } from 'hearsay/unstable/node'
 import { describe, expect, it } from 'vitest'
 import { sampleTunables, type Tunables } from '../../../packages/hearsay/src/sim/index.ts'
-import { networkTunables, nodeTunables, TUNABLES } from './tunables.ts'
 import { type Fault, type Plan, planOf, planWith } from './plan.ts'
 import { runPlan } from './run.ts'
+import { networkTunables, nodeTunables, TUNABLES } from './tunables.ts'
 
 const BASE = planWith('partition', 12, { workload: 'membership', nodes: 5 })
 const FIRST = BASE.faults[0] as Fault

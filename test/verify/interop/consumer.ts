@@ -21,9 +21,14 @@ import { createNode, type Member } from 'hearsay'
 import { virtualNetwork } from 'hearsay/testing'
 export * as http from 'hearsay/http'
 export * as plugins from 'hearsay/plugins'
-export * as protocols from 'hearsay/unstable'
+export * as admin from 'hearsay/admin'
+export * as core from 'hearsay/core'
+export * as pluginApi from 'hearsay/plugin-api'
+export * as unstable from 'hearsay/unstable'
 export * as reconcile from 'hearsay-extras/reconcile'
-export * as sim from 'hearsay-extras'
+import { mailbox, rumor } from 'hearsay-extras'
+
+export const withExtras = createNode({ plugins: [mailbox(), rumor()] }).then((node) => node.rumor.publish('a'))
 
 export async function members(): Promise<readonly Member[]> {
   const nodes = [await createNode({ name: 'a' }), await virtualNetwork().createNode()]
@@ -40,12 +45,12 @@ export const check: Check = {
   async run(_size, report, signal) {
     const root = mkdtempSync(join(tmpdir(), 'hearsay-consumer-'))
     try {
-      const tarballs = await pack(['hearsay', 'agent', 'lab'], join(root, 'tarballs'), report, signal)
+      const tarballs = await pack(['hearsay', 'extras', 'agent', 'lab'], join(root, 'tarballs'), report, signal)
       for (const major of NODE_MAJORS) {
         const node = await installNode(major, signal)
         const project = (name: string): Project =>
           new Project(join(root, `node-${major}-${name}`), node, report, signal)
-        await checkLibrary(project('library'), tarballs[0] as string, major, report)
+        await checkLibrary(project('library'), tarballs, major, report)
         await checkPrograms(project('programs'), tarballs)
       }
     } finally {
@@ -54,10 +59,12 @@ export const check: Check = {
   },
 }
 
-async function checkLibrary(project: Project, tarball: string, major: number, report: Report): Promise<void> {
+async function checkLibrary(project: Project, tarballs: string[], major: number, report: Report): Promise<void> {
+  const [library = '', extras = ''] = tarballs
   await project.expectOutput(new RegExp(`^v${major}\\.`), 'node', '--version')
-  await project.install(tarball)
+  await project.install(library)
   if (major === NODE_MAJORS[0]) checkInstallation(join(project.folder, 'node_modules'), report)
+  await project.install(extras)
   cpSync(inProject('test/release/consumer/project'), project.folder, { recursive: true })
 
   await project.expectOutput(/^ok$/m, 'node', 'import.mjs')

@@ -1,4 +1,4 @@
-import type { KeyReport } from '../../../packages/hearsay/src/index.ts'
+import type { KeyReport } from 'hearsay/admin'
 import { KeyCluster, newKey } from '../../interop/key-cluster.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import { waitUntil } from '../../support/wait-until.ts'

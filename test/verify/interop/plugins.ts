@@ -17,7 +17,7 @@ const ESBUILD = inProject('node_modules/.bin/esbuild')
 /** Five nodes: three with the plugin, one with an incompatible version and one without it. */
 const SCENARIO = `
 import type { HearsayNode } from 'hearsay'
-import type { AnyPlugin } from 'hearsay/plugins'
+import type { AnyPlugin } from 'hearsay/plugin-api'
 import { highScore } from './plugin.mjs'
 import { highScore as highScoreV2 } from './plugin-v2.mjs'
 

@@ -1,18 +1,18 @@
 import { HearsayError, type HearsayNode } from 'hearsay'
-import { MAX_TOPIC_REPORTS, type TopicReport, TOPICS_METHOD } from 'hearsay/internal'
+import { DIAGNOSTICS, type TopicReport } from 'hearsay/admin'
 import * as v from 'valibot'
 import { SCHEMA } from '../http/responses.ts'
 import type { TopicsResponse, TopicSummary } from './responses.ts'
 
 const TIMEOUT_MS = 2000
 const MAX_TOPICS = 2000
-const MAX_REPORT_BYTES = MAX_TOPIC_REPORTS * 1024
+const MAX_REPORT_BYTES = DIAGNOSTICS.maxTopics * 1024
 const NOTHING = { publishers: 0, subscribers: 0, blocked: 0, published: 0, received: 0, gaps: 0, buffered: 0 }
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 const counts = { published: count, subscriptions: count, received: count, gaps: count, buffered: count }
 const report = v.object({ name: v.pipe(v.string(), v.maxLength(128)), isBlocked: v.boolean(), ...counts })
-const reportList = v.pipe(v.array(report), v.maxLength(MAX_TOPIC_REPORTS))
+const reportList = v.pipe(v.array(report), v.maxLength(DIAGNOSTICS.maxTopics))
 
 /** Asks all live hearsay members for their use of one topic, or of all. A node sees only its own topics by itself. */
 export async function surveyTopics(node: HearsayNode, only = ''): Promise<TopicsResponse> {
@@ -30,7 +30,7 @@ export async function surveyTopics(node: HearsayNode, only = ''): Promise<Topics
       if (topics.size < MAX_TOPICS || topics.has(one.name)) topics.set(one.name, add(topics.get(one.name), one))
       if (only !== '') members.push({ ...one, member })
     }
-    isTruncated ||= reports.length === MAX_TOPIC_REPORTS || topics.size === MAX_TOPICS
+    isTruncated ||= reports.length === DIAGNOSTICS.maxTopics || topics.size === MAX_TOPICS
   }
   await Promise.all(live.map(({ name }) => collect(name)))
   return {
@@ -46,7 +46,7 @@ export async function surveyTopics(node: HearsayNode, only = ''): Promise<Topics
 /** Resolves to undefined without a valid answer. A member that has topics disabled has none. */
 async function ask(node: HearsayNode, member: string, only: string): Promise<TopicReport[] | undefined> {
   try {
-    const answer = await node.request(member, TOPICS_METHOD, only, { timeoutMs: TIMEOUT_MS })
+    const answer = await node.request(member, DIAGNOSTICS.topics, only, { timeoutMs: TIMEOUT_MS })
     return answer.length > MAX_REPORT_BYTES
       ? undefined
       : v.parse(reportList, JSON.parse(Buffer.from(answer).toString()))

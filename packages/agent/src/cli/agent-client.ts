@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'
-import type { KeySelection, Delivery, OrderName, OverflowPolicy, QueryOptions, RemoveOptions } from 'hearsay'
+import type { Delivery, OrderName, OverflowPolicy, QueryOptions, RemoveOptions } from 'hearsay'
+import type { KeySelection } from 'hearsay/admin'
 import type {
   AlertsResponse,
   ChangeLine,
@@ -48,6 +49,7 @@ import type {
   WhyResponse,
   WriteResponse,
 } from '../index.ts'
+import { jsonLines } from '../json-lines.ts'
 import {
   accessFromEnvironment,
   AgentConnection,
@@ -60,7 +62,6 @@ import {
 } from './agent-connection.ts'
 import { ConsulReply } from './consul-reply.ts'
 import { CliError, EXIT } from './exit-codes.ts'
-import { jsonLines } from '../json-lines.ts'
 import { maxLeaveMs } from './leave-outcome.ts'
 
 /** Parameters of a topic subscription. */

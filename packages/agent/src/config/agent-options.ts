@@ -1,6 +1,5 @@
-import { ACCRUAL_DEFAULTS, type ProfileName, PROFILES, SERF_DEFAULTS, STORM_DEFAULTS } from 'hearsay'
-import { DIALECTS, TRANSPORTS } from 'hearsay/internal'
-import { PARTITION_DEFAULTS, REPUTATION_DEFAULTS } from 'hearsay/unstable'
+import { type ProfileName, PROFILES } from 'hearsay'
+import { CHOICES, DEFAULTS } from 'hearsay/admin'
 import { KUBERNETES_DEFAULTS } from '../kubernetes/options.ts'
 import { LOG_FORMATS, type LogOptions } from '../log/agent-log.ts'
 import { LOG_LEVELS } from '../log/log-level.ts'
@@ -55,16 +54,16 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     region: settingValue(settings, 'region'),
     zone: settingValue(settings, 'zone'),
     profile: oneOf(settings, 'profile', Object.keys(PROFILES) as ProfileName[]),
-    dialect: oneOf(settings, 'dialect', DIALECTS),
-    transport: oneOf(settings, 'transport', TRANSPORTS),
+    dialect: oneOf(settings, 'dialect', CHOICES.dialect),
+    transport: oneOf(settings, 'transport', CHOICES.transport),
     tls: coerceSettings(settings.get('tls'), { cert: '', key: '', ca: '' }),
     swim: coerceSettings(settings.get('swim'), PROFILES.lan),
-    serf: coerceSettings(settings.get('serf'), SERF_DEFAULTS),
+    serf: coerceSettings(settings.get('serf'), DEFAULTS.serf),
     accrual: readAccrual(settings),
     broadcasts: settingValue(settings, 'broadcasts'),
-    partition: coerceSettings(settings.get('partition'), { expected: 1, ...PARTITION_DEFAULTS }),
+    partition: coerceSettings(settings.get('partition'), { expected: 1, ...DEFAULTS.partition }),
     storm:
-      settingValue(settings, 'stormControl') === false ? false : coerceSettings(settings.get('storm'), STORM_DEFAULTS),
+      settingValue(settings, 'stormControl') === false ? false : coerceSettings(settings.get('storm'), DEFAULTS.storm),
     reputation: readReputation(settings),
     maxDatagramBytes: readNumber(settings, 'maxDatagramBytes'),
     admission: settingValue(settings, 'admission'),
@@ -104,7 +103,7 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
 function readAccrual(settings: SettingsMap): object | undefined {
   const prefix = 'adaptive.'
   const overrides = ['targetIntervalMs', 'min', 'max', 'step'].map((key) => [prefix + key, 1] as const)
-  const flat = coerceSettings(settings.get('accrual'), { ...ACCRUAL_DEFAULTS, ...Object.fromEntries(overrides) })
+  const flat = coerceSettings(settings.get('accrual'), { ...DEFAULTS.accrual, ...Object.fromEntries(overrides) })
   if (flat === undefined) return undefined
   const accrual: Record<string, unknown> = {}
   const adaptive: Record<string, unknown> = {}
@@ -116,7 +115,7 @@ function readAccrual(settings: SettingsMap): object | undefined {
 }
 
 function readReputation(settings: SettingsMap): object | false | undefined {
-  const values = coerceSettings(settings.get('reputation'), { enabled: true, ...REPUTATION_DEFAULTS })
+  const values = coerceSettings(settings.get('reputation'), { enabled: true, ...DEFAULTS.reputation })
   const { enabled, ...options } = values ?? {}
   return values && enabled !== false && options
 }

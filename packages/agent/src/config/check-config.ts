@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { checkIdentity, checkNodeOptions, validateStoreOptions } from 'hearsay/internal'
+import { checkConfiguration } from 'hearsay/admin'
 import { checkAccess } from '../access/agent-access.ts'
 import { dnsSettings } from '../dns/dns-options.ts'
 import { checkFederation } from '../federation/wan-node.ts'
@@ -37,11 +37,9 @@ export function checkConfig(settings: SettingsMap, origin: string): CheckedConfi
 }
 
 function checkAgent(options: AgentOptions): void {
-  const { stores = {}, partition } = options
   checkFederation(options)
-  checkIdentity(checkNodeOptions(toNodeOptions(options)).plan.settings)
+  checkConfiguration(toNodeOptions(options), options.stores)
   checkAccess(options)
   dnsSettings(options.dns)
   checkServiceOptions(options)
-  for (const [name, store] of Object.entries(stores)) validateStoreOptions(name, store, partition)
 }

@@ -1,4 +1,4 @@
-import { storeOptions } from 'hearsay/unstable'
+import { DEFAULTS } from 'hearsay/admin'
 import type { AgentStoreOptions } from '../agent-stores.ts'
 import { coerceSettings } from './coerce-settings.ts'
 import { ConfigError } from './config-error.ts'
@@ -19,9 +19,6 @@ function readStore({ conflicts, ...others }: Section, origin: string): AgentStor
     if (typeof value === 'string') return [key, value]
     throw new ConfigError(origin, `${key} must be a string or a number`)
   })
-  const settings = coerceSettings(
-    { value: Object.fromEntries(texts), origin },
-    { policy: 'serve', ...storeOptions({}) },
-  )
+  const settings = coerceSettings({ value: Object.fromEntries(texts), origin }, { policy: 'serve', ...DEFAULTS.store })
   return { ...settings, ...(conflicts === undefined ? {} : { conflicts }) } as AgentStoreOptions
 }

@@ -1,7 +1,7 @@
 import { arch, cpus, freemem, hostname, platform, release, totalmem, uptime } from 'node:os'
 import { Readable } from 'node:stream'
 import type { Member } from 'hearsay'
-import { coordinateBody } from 'hearsay/internal'
+import { coordinateBody } from 'hearsay-common/msgpack'
 import { LOG_LEVELS } from '../log/log-level.ts'
 import type { LogLine } from '../log/recent-log.ts'
 import { formatMessage } from '../log/text-lines.ts'

@@ -1,4 +1,4 @@
-import { selectInstances } from 'hearsay/internal'
+import { selectInstances } from 'hearsay/admin'
 import type { CatalogNode, ServiceInstance } from 'hearsay/plugins'
 import { requireSomeRead } from './acl.ts'
 import {

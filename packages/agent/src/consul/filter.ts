@@ -1,5 +1,5 @@
 import { errorMessage } from 'hearsay-common'
-import { assertWithinStepLimit, compileExpression } from 'hearsay/internal'
+import { assertWithinStepLimit, compileExpression } from 'hearsay/admin'
 import { SLICE_MS, takeTurn } from '../clients/turns.ts'
 import { type Expression, filterError, type Match, parseFilter } from './filter-parser.ts'
 import { ConsulError, type ConsulRequest } from './route.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { HearsayNode } from 'hearsay'
-import { REPORT } from 'hearsay/internal'
+import { DIAGNOSTICS } from 'hearsay/admin'
 import { createConnectedCluster } from '../../../../test/support/virtual-cluster.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../../hearsay/src/testing/index.ts'
 import { type MemberMatrix, sampleCluster, toMatrix, toProbeGraph } from './cluster-sample.ts'
@@ -75,7 +75,7 @@ describe('a sample of the cluster', () => {
   it('is not disturbed by malformed or oversized requests', async () => {
     const net = virtualNetwork()
     const [a] = (await createConnectedCluster(net, 2)) as Nodes
-    const ask = (payload: string) => net.settle(a.request('n1', REPORT, payload))
+    const ask = (payload: string) => net.settle(a.request('n1', DIAGNOSTICS.members, payload))
     for (const payload of ['', '{}', 'null']) await expect(ask(payload)).rejects.toThrow(/./)
     const response = await ask(JSON.stringify(Array.from({ length: 1000 }, () => 'n0')))
     expect(JSON.parse(Buffer.from(response).toString()).members).toHaveLength(32)

@@ -1,5 +1,5 @@
 import type { HearsayNode, Member, MemberStatus } from 'hearsay'
-import { isRunning, MAX_REPORTED, REPORT } from 'hearsay/internal'
+import { DIAGNOSTICS, isRunning } from 'hearsay/admin'
 import { readReport, type ReportResponse } from './responses.ts'
 
 const TIMEOUT_MS = 1000
@@ -67,7 +67,7 @@ export async function sampleCluster(node: HearsayNode): Promise<ClusterSample> {
   const ask = async ({ name, status }: Member): Promise<SampledMember> => {
     if (!isRunning(status)) return { name, outcome: 'down' }
     try {
-      const report = readReport(await node.request(name, REPORT, names, { timeoutMs: TIMEOUT_MS }))
+      const report = readReport(await node.request(name, DIAGNOSTICS.members, names, { timeoutMs: TIMEOUT_MS }))
       return report === undefined ? { name, outcome: 'unsupported' } : { name, outcome: 'responded', report }
     } catch (error) {
       const { code } = error as { readonly code?: string }
@@ -82,11 +82,11 @@ function choose(members: readonly Member[]): Member[] {
   const others = members.filter(({ self }) => !self)
   const alive = others.filter(({ status }) => status === 'alive')
   const troubled = others.filter(({ status }) => status !== 'alive')
-  const places = MAX_REPORTED - 1
+  const places = DIAGNOSTICS.maxMembers - 1
   const share = Math.ceil(places * Math.max(0.25, troubled.length / Math.max(1, others.length)))
   const first = evenly(troubled, Math.min(share, places - Math.min(alive.length, 1)))
   const chosen = new Set([...first, ...evenly(alive, places - first.length)])
-  return members.filter((member) => members.length <= MAX_REPORTED || member.self || chosen.has(member))
+  return members.filter((member) => members.length <= DIAGNOSTICS.maxMembers || member.self || chosen.has(member))
 }
 
 function evenly<T>(items: readonly T[], count: number): T[] {

@@ -1,5 +1,5 @@
 import type { HearsayNode, MemberStatus } from 'hearsay'
-import { differingGroups, GROUPS, isRunning, VIEW, viewRequest } from 'hearsay/internal'
+import { DIAGNOSTICS, differingGroups, isRunning, viewRequest } from 'hearsay/admin'
 import { type ViewEntry, readView, type ViewPage } from './responses.ts'
 import { QUERY_TIMEOUT_MS, RELAY_FACTOR, type Survey, surveyMembers } from './survey.ts'
 
@@ -34,7 +34,7 @@ const MAX_VIEWS = 16
 const MAX_ATTEMPTS = 3
 /** More pages than a cluster of 100,000 members needs. */
 const MAX_PAGES = 4096
-const EVERY_GROUP: readonly number[] = Array.from({ length: GROUPS }, (_, group) => group)
+const EVERY_GROUP: readonly number[] = Array.from({ length: DIAGNOSTICS.viewGroups }, (_, group) => group)
 
 /**
  * Compares the members' views: first by digest, then entry by entry where the digests differ. Differences that have
@@ -76,7 +76,7 @@ export async function fetchView(
 
 async function fetchPage(node: HearsayNode, name: string, request: Uint8Array): Promise<ViewPage | undefined> {
   const options = { nodes: [name], ack: false, relay: RELAY_FACTOR, timeoutMs: QUERY_TIMEOUT_MS }
-  for await (const { payload } of node.diagnosis.ask(VIEW, request, options)) return readView(payload)
+  for await (const { payload } of node.diagnosis.ask(DIAGNOSTICS.view, request, options)) return readView(payload)
   return undefined
 }
 

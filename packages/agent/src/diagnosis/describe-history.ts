@@ -1,5 +1,5 @@
-import type { HistoryEntry, MemberHistory, ProbeFailure } from 'hearsay'
 import { escapeForTerminal } from 'hearsay-common'
+import type { HistoryEntry, MemberHistory, ProbeFailure } from 'hearsay/admin'
 
 /** A history entry, or the last acknowledged probe, in words. */
 export interface TimelineEntry {

@@ -1,12 +1,13 @@
-import { describe, expect, it } from 'vitest'
-import type { HistoryEntry, Member, MemberStatus } from 'hearsay'
+import type { Member, MemberStatus } from 'hearsay'
+import type { HistoryEntry } from 'hearsay/admin'
 import type { VirtualNodeOptions } from 'hearsay/testing'
+import { describe, expect, it } from 'vitest'
+import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 import { compareViews, type ViewComparison, fetchView } from './compare-views.ts'
 import { diagnose } from './doctor.ts'
 import { explain } from './explain.ts'
 import { gatherFindings } from './findings.ts'
 import { explainMember, type MemberExplanation } from './why.ts'
-import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 
 type Nodes = [DataNode, DataNode, DataNode, ...DataNode[]]
 

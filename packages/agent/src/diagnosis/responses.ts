@@ -1,5 +1,6 @@
-import type { HistoryEntry, MemberHistory, MemberStatus } from 'hearsay'
+import type { MemberStatus } from 'hearsay'
 import { decodeUtf8 } from 'hearsay-common'
+import type { HistoryEntry, MemberHistory } from 'hearsay/admin'
 import * as v from 'valibot'
 
 /** A member's response to a survey. Later versions may add fields. */

@@ -1,5 +1,5 @@
 import type { HearsayNode } from 'hearsay'
-import { SURVEY } from 'hearsay/internal'
+import { DIAGNOSTICS } from 'hearsay/admin'
 import { readSurvey, type SurveyResponse } from './responses.ts'
 
 /** The timeout of diagnostic queries. Most members respond within milliseconds; Serf agents never do. */
@@ -30,7 +30,7 @@ export interface Survey {
 export async function surveyMembers(node: HearsayNode, nodes?: readonly string[]): Promise<Survey> {
   const askedAt = node.diagnosis.now
   const filter = nodes === undefined ? {} : { nodes }
-  const query = node.diagnosis.ask(SURVEY, new Uint8Array(0), {
+  const query = node.diagnosis.ask(DIAGNOSTICS.survey, new Uint8Array(0), {
     timeoutMs: QUERY_TIMEOUT_MS,
     relay: RELAY_FACTOR,
     ...filter,

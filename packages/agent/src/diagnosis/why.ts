@@ -1,6 +1,6 @@
-import type { HearsayNode, HistoryEntry, Member, MemberHistory, QueryOptions } from 'hearsay'
+import type { HearsayNode, Member, QueryOptions } from 'hearsay'
 import { encodeUtf8 } from 'hearsay-common'
-import { OPINION } from 'hearsay/internal'
+import { DIAGNOSTICS, type HistoryEntry, type MemberHistory } from 'hearsay/admin'
 import { describeHistory, type TimelineEntry } from './describe-history.ts'
 import { explainQuarantine } from './explain-quarantine.ts'
 import { describeRefusals, explainRevocation, revokedMembers } from './explain-strict.ts'
@@ -98,7 +98,7 @@ async function withoutExited(node: HearsayNode, names: readonly string[]): Promi
 async function fetchOpinions(node: HearsayNode, name: string, filter: QueryOptions = {}): Promise<readonly Opinion[]> {
   const opinions: Opinion[] = []
   const options = { timeoutMs: QUERY_TIMEOUT_MS, relay: RELAY_FACTOR, ...filter }
-  for await (const { type, from, payload } of node.diagnosis.ask(OPINION, encodeUtf8(name), options)) {
+  for await (const { type, from, payload } of node.diagnosis.ask(DIAGNOSTICS.opinion, encodeUtf8(name), options)) {
     const response = type === 'response' ? readOpinion(payload) : undefined
     if (response !== undefined) opinions.push({ from, ...response, timeline: describeHistory(response.entries) })
   }

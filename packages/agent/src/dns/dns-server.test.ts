@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net'
 import { decode, encode, type OptAnswer, streamEncode } from 'dns-packet'
 import { randomInt, Rng } from 'hearsay-common'
 import { socketShare } from 'hearsay-common/node'
-import { CatalogTable } from 'hearsay/internal'
+import { CatalogTable } from 'hearsay/admin'
 import type { HealthCheck, HealthStatus, NodeDescription, Service } from 'hearsay/plugins'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import {

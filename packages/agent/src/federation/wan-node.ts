@@ -2,7 +2,7 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { createNode, HearsayError, type HearsayNode, type Logger, type NodeOptions } from 'hearsay'
 import { checkOptions } from 'hearsay-common'
-import { checkNodeOptions } from 'hearsay/internal'
+import { checkConfiguration } from 'hearsay/admin'
 import { catalog, federation } from 'hearsay/plugins'
 
 /** The node that a gateway runs in the WAN pool. An address without a port gets 8302. */
@@ -47,7 +47,7 @@ export function checkFederation(settings: FederationSettings): void {
     )
   if (wan === undefined) return
   try {
-    checkNodeOptions(wanNodeOptions(wan, settings))
+    checkConfiguration(wanNodeOptions(wan, settings))
   } catch (error) {
     throw inWanPool(error)
   }

@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import type { Delivery, OrderName, OverflowPolicy, QueryOptions } from 'hearsay'
-import { DELIVERIES, MAX_PAYLOAD_BYTES, ORDERS, OVERFLOW_POLICIES } from 'hearsay/internal'
+import { CHOICES, LIMITS } from 'hearsay/admin'
 import { LOG_LEVELS, type LogLevel } from '../log/log-level.ts'
 
 /** Generous limits that reject oversized requests before any processing. */
@@ -104,13 +104,13 @@ export const respondBody: v.GenericSchema<unknown, PayloadBody & { id: string }>
 const topicName = v.pipe(v.string(), v.maxLength(MAX_TEXT))
 
 /** The size limit of `POST publish`: the largest message in base64, and the other fields. */
-export const PUBLISH_BODY_BYTES: number = Math.ceil(MAX_PAYLOAD_BYTES / 3) * 4 + 16_384
+export const PUBLISH_BODY_BYTES: number = Math.ceil(LIMITS.messageBytes / 3) * 4 + 16_384
 
 /** `POST publish`. */
 export const publishBody: v.GenericSchema<unknown, PayloadBody & { topic: string; delivery: Delivery }> = v.pipe(
   v.strictObject({
     topic: topicName,
-    delivery: v.optional(v.picklist(DELIVERIES), 'repaired'),
+    delivery: v.optional(v.picklist(CHOICES.delivery), 'repaired'),
     ...payloadFields(PUBLISH_BODY_BYTES),
   }),
   v.check((body) => hasAtMostOnePayload(body), BOTH_PAYLOADS_MESSAGE),
@@ -127,8 +127,8 @@ export const subscribeQuery: v.GenericSchema<
   { topic: string; order: OrderName; overflow: OverflowPolicy; limit: number }
 > = v.strictObject({
   topic: topicName,
-  order: v.optional(v.picklist(ORDERS), 'sender'),
-  overflow: v.optional(v.picklist(OVERFLOW_POLICIES), 'drop'),
+  order: v.optional(v.picklist(CHOICES.order), 'sender'),
+  overflow: v.optional(v.picklist(CHOICES.overflow), 'drop'),
   limit: v.optional(v.pipe(v.string(), v.toNumber(), v.integer(), v.minValue(1), v.maxValue(MAX_BUFFERED)), '1024'),
 })
 

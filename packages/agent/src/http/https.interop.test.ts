@@ -6,7 +6,7 @@ import { type AddressInfo, connect as connectTcp, createServer as createTcpServe
 import { text } from 'node:stream/consumers'
 import { connect, createServer, type TLSSocket } from 'node:tls'
 import Consul from 'consul'
-import type { TlsFiles } from 'hearsay'
+import type { TlsFiles } from 'hearsay-common/node'
 import { afterEach, describe, expect, it, onTestFinished, type TestContext, vi } from 'vitest'
 import { CertificateAuthority, replaceFiles } from '../../../../test/support/certificates.ts'
 import { runCli } from '../../../../test/support/run-cli.ts'

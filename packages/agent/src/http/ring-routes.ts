@@ -1,7 +1,7 @@
 import { setImmediate as yieldToEventLoop, setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import type { HearsayNode } from 'hearsay'
-import { describeRings, type RingDescription, type RingParticipant, SHARD_COUNT, shardOf } from 'hearsay/internal'
+import { describeRings, LIMITS, type RingDescription, type RingParticipant, shardOf } from 'hearsay/admin'
 import type { InferOutput } from 'valibot'
 import { ownersQuery, ringQuery } from './bodies.ts'
 import { RequestError } from './request-error.ts'
@@ -122,9 +122,9 @@ async function findRing(node: HearsayNode, wanted: string): Promise<RingDescript
 /** With 1,000 members, this takes two seconds of CPU time, during which the agent must still answer probes. */
 async function sharesOf({ placement }: RingDescription): Promise<Map<string | undefined, number>> {
   const shares = new Map<string | undefined, number>()
-  for (let shard = 0; shard < SHARD_COUNT; shard++) {
+  for (let shard = 0; shard < LIMITS.shards; shard++) {
     const owner = placement.owner(shard)?.name
-    shares.set(owner, (shares.get(owner) ?? 0) + 1 / SHARD_COUNT)
+    shares.set(owner, (shares.get(owner) ?? 0) + 1 / LIMITS.shards)
     if (shard % 1024 === 0) await yieldToEventLoop()
   }
   return shares

@@ -1,4 +1,4 @@
-import type { KeySelection, RestoreOptions } from 'hearsay'
+import type { KeySelection, RestoreOptions } from 'hearsay/admin'
 import * as v from 'valibot'
 import { hasAtMostOnePayload, BOTH_PAYLOADS_MESSAGE, payloadFields, type PayloadBody } from './bodies.ts'
 

@@ -1,7 +1,9 @@
 import { once } from 'node:events'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import type { BackupProgress, ReplicatedStore, RestoreChange } from 'hearsay'
+import type { ReplicatedStore } from 'hearsay'
+import type { BackupProgress, RestoreChange } from 'hearsay/admin'
 import type { AgentStores } from '../agent-stores.ts'
+import type { AgentNode } from '../options.ts'
 import { LineStream, sendLines } from './line-stream.ts'
 import { RequestError } from './request-error.ts'
 import { SCHEMA } from './responses.ts'
@@ -9,7 +11,6 @@ import { backupQuery, quarantineBody, quarantineQuery, restoreQuery } from './st
 import { type QuarantineResponse, type RestoreLine, toEntryLines } from './store-responses.ts'
 import { withUpload } from './upload.ts'
 import { validate } from './validate.ts'
-import type { AgentNode } from '../options.ts'
 
 const BACKUP_TYPE = 'application/octet-stream'
 

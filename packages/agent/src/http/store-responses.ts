@@ -1,14 +1,12 @@
+import type { StoredChange, StoredEntry, StoreInfo } from 'hearsay'
 import type {
   ComparisonInfo,
   KeyDifference,
   LastWrite,
   RestoreChange,
   RestoreResult,
-  StoredChange,
-  StoredEntry,
   StoreDifference,
-  StoreInfo,
-} from 'hearsay'
+} from 'hearsay/admin'
 import { type PayloadLine, payloadLine, SCHEMA, type Versioned } from './responses.ts'
 
 /** The state of a store in JSON form. */

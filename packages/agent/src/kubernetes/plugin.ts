@@ -1,5 +1,5 @@
 import type { Finding } from 'hearsay'
-import type { AnyPlugin, Plugin } from 'hearsay/plugins'
+import type { AnyPlugin, Plugin } from 'hearsay/plugin-api'
 import type { Controller, CatalogNodeApi } from './controller.ts'
 import { checkKubernetes, type KubernetesOptions, type KubernetesSettings } from './options.ts'
 

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { HearsayError } from 'hearsay'
-import { type Plugin, type PluginContext, rpc, type StrongStore } from 'hearsay/plugins'
+import type { Plugin, PluginContext } from 'hearsay/plugin-api'
+import { rpc, type StrongStore } from 'hearsay/plugins'
 
 /** The identity of the gossip store. */
 const GOSSIP = 'gossip'

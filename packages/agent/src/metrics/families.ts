@@ -1,4 +1,5 @@
-import type { BroadcastStats, MemberStatus, MessageTotals } from 'hearsay'
+import type { MemberStatus } from 'hearsay'
+import type { BroadcastStats, MessageTotals } from 'hearsay/admin'
 import { FEDERATION_FAMILIES } from '../federation/metrics.ts'
 import { type HistogramFamily, type Labels, type MetricFamily, unlabeled } from './family.ts'
 import { viewDigest } from './view-digest.ts'

@@ -1,4 +1,5 @@
-import type { DurationStats, Finding, Member, NodeStats, Partition, StoreInfo } from 'hearsay'
+import type { Finding, Member, NodeStats, Partition, StoreInfo } from 'hearsay'
+import type { DurationStats } from 'hearsay-common'
 import type { CatalogView, FederationStats } from 'hearsay/plugins'
 import type { DnsStats } from '../dns/dns-server.ts'
 import type { RequestTimes } from './request-times.ts'

@@ -1,4 +1,4 @@
-import type { DurationStats } from 'hearsay'
+import type { DurationStats } from 'hearsay-common'
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client'
 import type { MetricFamily, Labels, MetricsSnapshot, HistogramFamily } from './family.ts'
 

@@ -1,6 +1,5 @@
 import type { FastifyInstance } from 'fastify'
-import type { DurationStats } from 'hearsay'
-import { DurationHistogram } from 'hearsay-common'
+import { DurationHistogram, type DurationStats } from 'hearsay-common'
 
 /** The request durations for one route, method and status. */
 export interface RequestTimes {

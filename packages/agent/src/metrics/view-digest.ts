@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Member } from 'hearsay'
-import { isRunning } from 'hearsay/internal'
+import { isRunning } from 'hearsay/admin'
 
 /**
  * Returns a digest of the running members. Nodes with different digests disagree, at least temporarily. It has 53 bits,

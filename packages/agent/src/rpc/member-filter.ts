@@ -1,4 +1,4 @@
-import { assertWithinStepLimit, compileExpression } from 'hearsay/internal'
+import { assertWithinStepLimit, compileExpression } from 'hearsay/admin'
 import type { MemberBody } from './bodies.ts'
 
 /** RE2 expressions that select members. An empty status or name matches everything. */

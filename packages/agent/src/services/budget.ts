@@ -1,6 +1,6 @@
 import { HearsayError } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
-import { encodeRecord, MAX_ENTRY_BYTES, MAX_STATE_BYTES, toNode, toService } from 'hearsay/internal'
+import { encodeRecord, LIMITS, toNode, toService } from 'hearsay/admin'
 import type { HealthCheck } from 'hearsay/plugins'
 import type { LocalService, ServiceOptions } from './api.ts'
 import { type Check, maintenanceCheck, reject, toDefinitions } from './definitions.ts'
@@ -21,7 +21,7 @@ const NODE_BYTES = 1024
 /** For an entry's overhead, and the node's name in its key. */
 const KEY_BYTES = 272
 /** For all outputs and notes. The catalog lets a node exceed its limit by this much. */
-const MAX_TEXT_BYTES = MAX_STATE_BYTES / 2
+const MAX_TEXT_BYTES = LIMITS.catalogBytes / 2
 const TEXT_LIMITS = [MAX_OUTPUT_BYTES, 256]
 
 /**
@@ -52,7 +52,7 @@ export class CatalogBudget {
         'ERR_TOO_LARGE',
         `an agent may have at most ${MAX_SERVICES} services and ${MAX_CHECKS} checks`,
       )
-    checkSize('the services of this agent', bytes, MAX_STATE_BYTES)
+    checkSize('the services of this agent', bytes, LIMITS.catalogBytes)
     onAccepted?.()
     this.#total = { bytes, services, checks }
     for (const [id, reservation] of changes)
@@ -64,7 +64,10 @@ export class CatalogBudget {
   fit(id: string, checks: readonly HealthCheck[]): HealthCheck[] {
     this.#textBytes -= this.#texts.get(id) ?? 0
     this.#texts.delete(id)
-    const room = Math.min(MAX_ENTRY_BYTES - (this.#reservations.get(id)?.bytes ?? 0), MAX_TEXT_BYTES - this.#textBytes)
+    const room = Math.min(
+      LIMITS.catalogEntryBytes - (this.#reservations.get(id)?.bytes ?? 0),
+      MAX_TEXT_BYTES - this.#textBytes,
+    )
     const shorten = (limit: number): HealthCheck[] =>
       checks.map((check) => ({ ...check, output: truncate(check.output, limit), notes: truncate(check.notes, limit) }))
     for (const limit of TEXT_LIMITS) {
@@ -104,7 +107,7 @@ export function measure(
     reject(`Invalid ${what}: ${errorMessage(error)}`)
   }
   const bytes = Buffer.byteLength(json) + (service ? 0 : NODE_BYTES)
-  checkSize(what, bytes, MAX_ENTRY_BYTES)
+  checkSize(what, bytes, LIMITS.catalogEntryBytes)
   return { bytes, services: service ? 1 : 0, checks: own.length }
 }
 

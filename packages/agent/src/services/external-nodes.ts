@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError, type NodeWarning, type ReplicatedStore } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
-import { loadLocalNodes } from 'hearsay/internal'
+import { catalogHooks } from 'hearsay/admin'
 import type { ExternalNode, HealthCheck, NodeDescription } from 'hearsay/plugins'
 import type { AgentNode } from '../options.ts'
 import { invitationsOf } from '../store-invitations.ts'
@@ -41,7 +41,7 @@ export class ExternalNodes {
     this.#node = node
     this.#folder = folder
     this.#warn = warn
-    loadLocalNodes(node.catalog, (isInUse) => (isInUse ? this.#load() : this.#opening))
+    catalogHooks(node.catalog).loadLocalNodes((isInUse) => (isInUse ? this.#load() : this.#opening))
     invitationsOf(node).accept(STORE, () =>
       this.#open().catch((error: unknown) => {
         this.#report('open their store', error)

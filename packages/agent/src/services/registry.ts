@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger, NodeWarning } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
-import { onReturn, withReservedRoom } from 'hearsay/internal'
+import { catalogHooks } from 'hearsay/admin'
 import type { Catalog, HealthStatus } from 'hearsay/plugins'
 import { bootId, monotonicMs } from '../boot.ts'
 import type { Faults } from '../faults.ts'
@@ -147,7 +147,7 @@ export class Registry {
       }
     }
     this.#startSaving()
-    onReturn(this.#context.catalog, () => {
+    catalogHooks(this.#context.catalog).onReturn(() => {
       for (const check of this.#checks.values()) check.discardCrashedStatus()
       this.#publishBatch()
     })
@@ -280,7 +280,7 @@ export class Registry {
       id,
       this.checks(id).map(({ published }) => published),
     )
-    withReservedRoom(catalog, () => {
+    catalogHooks(catalog).withReservedRoom(() => {
       if (id === '') catalog.updateNode({ checks, ...(meta && { meta }) })
       else if (service === undefined) catalog.deregister(id)
       else catalog.register({ ...service, checks })

@@ -1,4 +1,4 @@
-import { decodeRecord, ownEntries } from 'hearsay/internal'
+import { catalogHooks, decodeRecord } from 'hearsay/admin'
 import type { Catalog, StrongOperation } from 'hearsay/plugins'
 
 /** How long a request waits for the strong store to confirm a write, or for the local copy to catch up. */
@@ -44,7 +44,7 @@ export function removal(agent: string): StrongOperation[] {
 
 /** Returns this agent's restart grace period, and whether its next leave keeps its services listed. */
 export function restartPolicy(catalog: Catalog): { readonly graceMs: number; readonly isAnnounced: boolean } {
-  const value = ownEntries(catalog).entries.get('')?.value
+  const value = catalogHooks(catalog).ownEntries().entries.get('')?.value
   const record = value && decodeRecord('', textOf(value))
   return record?.kind === 'restart' ? record : { graceMs: 0, isAnnounced: false }
 }

@@ -2,7 +2,7 @@ import { HearsayError, type NodeWarning } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
 import { Waiters } from 'hearsay-common/io'
 import { NODE_CLOCK } from 'hearsay-common/node'
-import { ownEntries } from 'hearsay/internal'
+import { catalogHooks } from 'hearsay/admin'
 import type { StrongOperation, StrongStore } from 'hearsay/plugins'
 import { bootId } from '../boot.ts'
 import { faultsOf } from '../faults.ts'
@@ -103,7 +103,7 @@ export class CatalogWriter {
   }
 
   get #version(): number {
-    return ownEntries(this.#node.catalog).version
+    return catalogHooks(this.#node.catalog).ownEntries().version
   }
 
   async #synchronize(): Promise<void> {
@@ -140,7 +140,7 @@ export class CatalogWriter {
   }
 
   #changes(stored: Stored): [key: string, text: string | undefined][] {
-    const { entries } = ownEntries(this.#node.catalog)
+    const { entries } = catalogHooks(this.#node.catalog).ownEntries()
     const inherited = this.#inherited?.keys
     if (performance.now() > (this.#inherited?.until ?? 0)) inherited?.clear()
     return [...new Set([...entries.keys(), ...stored.entries.keys()])].flatMap((key) => {

@@ -1,7 +1,8 @@
 import { join } from 'node:path'
 import { type EtcdOptions, etcdStore, HearsayError } from 'hearsay'
 import { checkOptions } from 'hearsay-common'
-import { type AnyPlugin, embeddedStore, type Plugin } from 'hearsay/plugins'
+import type { AnyPlugin, Plugin } from 'hearsay/plugin-api'
+import { embeddedStore } from 'hearsay/plugins'
 
 /** Cannot collide with a replicated store, because their directories never start with a dot. */
 const FOLDER = '.strong-store'

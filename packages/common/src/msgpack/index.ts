@@ -1,6 +1,7 @@
 // MessagePack in Go's dialect, as memberlist and Serf write it. Pure.
 export * from './byte-counter.ts'
 export * from './containers.ts'
+export * from './coordinate.ts'
 export * from './go-codecs.ts'
 export * from './object-scanner.ts'
 export * from './reader.ts'

@@ -1,6 +1,7 @@
 import { readFileSync, type Stats, statSync } from 'node:fs'
-import { type FileHandle as NativeHandle, open, rename, rm, stat, statfs } from 'node:fs/promises'
+import { type FileHandle as NativeHandle, mkdir, open, rename, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
+import { HearsayError } from '../error-classes.ts'
 import { type FileHandle, type FileStatus, type FileSystem, PRIVATE_FILE_MODE } from '../io/file-system.ts'
 import { errorCode } from './bind-error.ts'
 import { plainView } from './plain-view.ts'
@@ -79,4 +80,19 @@ function toFileStatus(stats: Stats): FileStatus {
     modifiedAtMs: stats.mtimeMs,
     id: `${stats.dev}:${stats.ino}`,
   }
+}
+
+/**
+ * Creates a folder that only this user can access, unless it exists, and flushes its parent so that it survives a power
+ * loss. The parent must exist.
+ */
+export async function createFolder(folder: string): Promise<void> {
+  await mkdir(folder, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT')
+      throw new HearsayError('ERR_NO_SUCH_FILE', `cannot create ${folder}: create its parent directory first`, {
+        cause: error,
+      })
+    if (error.code !== 'EEXIST') throw error
+  })
+  await flushFolder(dirname(folder)).catch(() => {}) // if the parent is unreadable, this process did not create the folder
 }

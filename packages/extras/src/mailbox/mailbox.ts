@@ -1,4 +1,4 @@
-import type { Codec, Finding, LeaveOptions, StoredEntry, UnconfirmedState } from 'hearsay'
+import type { Codec, Finding, LeaveOptions, ReplicatedStore, StoredEntry, UnconfirmedState } from 'hearsay'
 import {
   assertNotAborted,
   badOption,
@@ -23,7 +23,6 @@ import {
   encodeValue,
   Handle,
   handleContext,
-  type ReplicatedStore,
   runInTurns,
   validateAckOptions,
 } from 'hearsay/plugin-api'

@@ -8,13 +8,11 @@ import {
   envelopes,
 } from '../../../../test/support/arbitrary-envelopes.ts'
 import { type Envelope, envelope, FIRST_APPLICATION_PROTOCOL } from '../core/protocol.ts'
-import {
-  HEARTBEAT_PROTOCOL,
-  HYPARVIEW_PROTOCOL,
-  HYPARVIEW_TAGS,
-  PLUMTREE_PROTOCOL,
-  PLUMTREE_TAGS,
-} from '../unstable.ts'
+import { HEARTBEAT_PROTOCOL } from '../membership/detection/phi/heartbeats/protocol.ts'
+import { HYPARVIEW_TAGS } from '../replication/overlay/protocol/hyparview/messages.ts'
+import { HYPARVIEW_PROTOCOL } from '../replication/overlay/protocol/hyparview/protocol.ts'
+import { PLUMTREE_TAGS } from '../replication/overlay/protocol/plumtree/messages.ts'
+import { PLUMTREE_PROTOCOL } from '../replication/overlay/protocol/plumtree/protocol.ts'
 
 const SHUFFLE_REPLY = [HYPARVIEW_PROTOCOL.id, HYPARVIEW_TAGS.shuffleReply]
 const IHAVE = [PLUMTREE_PROTOCOL.id, PLUMTREE_TAGS.ihave]

@@ -1,22 +1,39 @@
-export { AddressBook, type Address } from './address-book.ts'
+/** What a protocol needs: its environment, its wire format and the ports between layers. All of it is pure. */
+
+// Layers
 export type { Channel, Env, PeerId, TimerId } from './env.ts'
 export type {
-  ConnectionEvent,
   ConnectionLostEvent,
   LagEvent,
   LayerEvent,
   RuntimeEvent,
   UndeliverableEvent,
+  UnreachableEvent,
 } from './event.ts'
-export * from './fields.ts'
 export type { Layer } from './layer.ts'
-export { type Message, PACKET, type Packet, packet, type StreamRequest } from './message.ts'
-export { packetChannel } from './packet-channel.ts'
-export type * from './ports.ts'
-export * from './protocol.ts'
-export { RecordingEnv, type RecordingOptions, type SentMessage } from './recording-env.ts'
-export { Stack } from './stack.ts'
-export { DecodeError, HearsayError, WireError, type WireErrorCode } from 'hearsay-common'
-export { HOP_COUNT } from './hop-count.ts'
+export type { Message } from './message.ts'
 export { sha256 } from './sha256.ts'
 export { WrappedEnv } from './wrapped-env.ts'
+
+// Wire formats
+export { BYTES, type Field, FLAG, FLOAT, HASH, INT, list, optional, PEER, record, TEXT, UINT } from './fields.ts'
+export { HOP_COUNT } from './hop-count.ts'
+export { defineProtocol, type Protocol } from './protocol.ts'
+
+// Ports
+export type {
+  DeliveredEvent,
+  Dissemination,
+  MemberGoneEvent,
+  MembershipEvent,
+  MemberView,
+  NeighborEvent,
+  Peers,
+  PeerSampler,
+  PublishReceipt,
+  PubSub,
+  TopicMessageEvent,
+} from './ports.ts'
+
+// Errors
+export { DecodeError, HearsayError, WireError } from 'hearsay-common'

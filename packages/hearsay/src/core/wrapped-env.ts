@@ -2,7 +2,14 @@ import type { Channel, Env, PeerId, TimerId } from './env.ts'
 import type { LayerEvent } from './event.ts'
 import type { Message } from './message.ts'
 
-/** Delegates every method to another environment. Subclass it to override a few of them. */
+/**
+ * Delegates every method to another environment. Subclass it to override a few of them.
+ *
+ * @example
+ * class Unlucky extends WrappedEnv {
+ *   override random = (): number => 0
+ * }
+ */
 export class WrappedEnv implements Env {
   readonly self: PeerId
   readonly #outer: Env

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { defineProtocol, type PeerId, type PluginContext } from '../plugins/index.ts'
+import type { PeerId } from '../core/env.ts'
+import { defineProtocol } from '../core/protocol.ts'
 import { virtualNetwork } from '../testing/index.ts'
+import type { PluginContext } from './plugin.ts'
 
 const PROTOCOL = defineProtocol({ name: 'locator', id: 1000, version: 1, tags: {}, codecs: {} })
 const locator = {

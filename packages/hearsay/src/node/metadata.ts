@@ -135,7 +135,12 @@ export function readProtocols(bytes: Uint8Array): Map<number, ProtocolSupport> {
   return protocols
 }
 
-/** Formats an instance id as 12 hexadecimal digits. */
+/**
+ * Formats an instance id as 12 hexadecimal digits.
+ *
+ * @example
+ * formatInstance(255) // '0000000000ff'
+ */
 export function formatInstance(instance: number): string {
   const half = (bits: number): string => bits.toString(16).padStart(INSTANCE_BYTES, '0')
   return half(Math.floor(instance / 2 ** 24)) + half(instance & 0xffffff) // much faster than one 48-bit number

@@ -1,18 +1,13 @@
 import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, expectTypeOf, it } from 'vitest'
+import type { PeerId } from '../core/env.ts'
+import { record, TEXT } from '../core/fields.ts'
+import type { Layer } from '../core/layer.ts'
+import { defineProtocol } from '../core/protocol.ts'
 import type { HearsayNode } from '../index.ts'
-import {
-  type AnyPlugin,
-  defineProtocol,
-  type Layer,
-  type PeerId,
-  type Plugin,
-  type PluginContext,
-  topics,
-  record,
-  TEXT,
-} from '../plugins/index.ts'
+import { topics } from '../plugins/index.ts'
 import { virtualNetwork } from '../testing/index.ts'
+import type { AnyPlugin, Plugin, PluginContext } from './plugin.ts'
 
 interface Note {
   readonly tag: 0

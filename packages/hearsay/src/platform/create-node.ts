@@ -39,7 +39,7 @@ export function createNode<const P extends readonly AnyPlugin[] = []>(
   return openNode(options)
 }
 
-/** @internal Like `createNode`, with a packet filter that lets tests partition the network. */
+/** Like `createNode`, with a packet filter that lets tests partition the network. */
 export async function openNode<const P extends readonly AnyPlugin[] = []>(
   options: NodeOptions<P>,
   packetFilter?: PacketFilter,

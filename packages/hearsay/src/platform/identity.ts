@@ -49,7 +49,13 @@ export interface IdentityContents {
   readonly isIssuedBy: (operator: string) => boolean
 }
 
-/** Decodes a key or a certificate. @throws {HearsayError} `ERR_BAD_KEY` or `ERR_BAD_CERTIFICATE`. */
+/**
+ * Decodes a key or a certificate.
+ *
+ * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_BAD_CERTIFICATE`.
+ * @example
+ * console.log(inspectIdentity(createKeyPair().publicKey))
+ */
 export function inspectIdentity(text: string): IdentityContents {
   const crypto = new NodeCrypto()
   if (!text.startsWith('hs-cert-')) {

@@ -2,7 +2,12 @@ import type { Drain } from '../node/leave.ts'
 import type { Context } from './context.ts'
 import { DrainState } from './drain-state.ts'
 
-/** The drain of a protocol without acknowledgments: keeps a leaving node up while its last message spreads. */
+/**
+ * The drain of a protocol without acknowledgments: keeps a leaving node up while its last message spreads.
+ *
+ * @example
+ * const drain = new BestEffortDrain(context, 'announcements', 2000)
+ */
 export class BestEffortDrain {
   readonly #context: Context
   readonly #kind: string

@@ -80,7 +80,12 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 /** Short strings are encoded here, because allocating a buffer for each takes ten times as long as encoding it. */
 const scratch = new Uint8Array(8192)
 
-/** Decodes UTF-8, replacing invalid bytes with U+FFFD. */
+/**
+ * Decodes UTF-8, replacing invalid bytes with U+FFFD.
+ *
+ * @example
+ * decodeText(new Uint8Array([104, 105])) // 'hi'
+ */
 export function decodeText(bytes: Uint8Array): string {
   return decoder.decode(bytes)
 }
@@ -115,6 +120,8 @@ const CODECS: Readonly<Record<CodecName, Codec<unknown>>> = {
 /**
  * Returns the codec that an option names.
  * @throws {HearsayError} `ERR_BAD_OPTION`.
+ * @example
+ * const codec = resolveCodec('json')
  */
 export function resolveCodec(codec: CodecOption = 'bytes'): Codec<unknown> {
   if (typeof codec === 'string' && Object.hasOwn(CODECS, codec)) return CODECS[codec]
@@ -174,6 +181,8 @@ function asynchronousSchema(): HearsayError {
 /**
  * Returns the payload for a value. It may share memory with the value, and is valid only until the next call.
  * @throws {HearsayError} `ERR_BAD_OPTION` if the codec rejects the value, or returns neither text nor bytes.
+ * @example
+ * const payload = encodeValue(resolveCodec('json'), { id: 7 }).slice()
  */
 export function encodeValue(codec: Codec<unknown>, value: unknown): Uint8Array {
   let encoded: unknown
@@ -197,6 +206,8 @@ function encodeText(text: string): Uint8Array {
  * Decodes a payload from another member.
  * @param what - Names the payload in the error, such as `the response`.
  * @throws {HearsayError} `ERR_UNDECODABLE`
+ * @example
+ * decodeValue(resolveCodec('json'), new Uint8Array([49]), 'the response') // 1
  */
 export function decodeValue<T>(codec: Codec<T>, payload: Uint8Array, what: string): T {
   try {

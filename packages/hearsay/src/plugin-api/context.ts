@@ -9,6 +9,9 @@ export type Context = Omit<PluginContext, 'stats'>
 /**
  * Calls a function that the application supplied. If it throws, emits a warning and returns the fallback. If it returns
  * a promise that rejects, emits the warning then.
+ *
+ * @example
+ * const isAccepted = guarded(context, 'filter', false, () => JSON.parse('true') === true)
  */
 export function guarded<T>(context: Context, option: string, fallback: T, callback: () => T): T {
   try {
@@ -21,12 +24,22 @@ export function guarded<T>(context: Context, option: string, fallback: T, callba
   }
 }
 
-/** Emits the warning for a function of the application that failed. */
+/**
+ * Emits the warning for a function of the application that failed.
+ *
+ * @example
+ * warnOfCallback(context, 'onExpired', error)
+ */
 export function warnOfCallback(context: Context, option: string, error: unknown): void {
   context.warn({ code: 'ERR_CALLBACK', message: `the ${option} function failed: ${errorMessage(error)}` })
 }
 
-/** Returns the name of a peer, or its address if it is no longer a member. */
+/**
+ * Returns the name of a peer, or its address if it is no longer a member.
+ *
+ * @example
+ * const describe = (peer: PeerId): string => `a message from ${nameOf(context, peer)}`
+ */
 export function nameOf({ membership }: Context, peer: PeerId): string {
   return membership.nameOf(peer) ?? membership.addressOf(peer)
 }
@@ -42,7 +55,12 @@ export function watchIncompatible({ membership }: Context, peers: ProtocolPeers,
     })
 }
 
-/** Returns the member that has a peer id. */
+/**
+ * Returns the member that has a peer id.
+ *
+ * @example
+ * console.log(peers.map((peer) => memberOf(context, peer)?.tags))
+ */
 export function memberOf(context: Context, peer: PeerId): Member | undefined {
   const name = context.membership.nameOf(peer)
   return name === undefined ? undefined : context.node.member(name)

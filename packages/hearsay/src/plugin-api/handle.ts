@@ -228,7 +228,12 @@ export function checkOpening<Options extends Pick<WaitOptions, 'signal'>>(
     throw new HearsayError('ERR_ABORTED', `cannot open ${subjectOf(kind, name)}: the signal is already aborted`)
 }
 
-/** Creates the error for a name whose open handle excludes another. */
+/**
+ * Creates the error for a name whose open handle excludes another.
+ *
+ * @example
+ * alreadyOpen('queue', 'jobs').code // 'ERR_BUSY'
+ */
 export function alreadyOpen(kind: string, name: string, how = 'on this node'): HearsayError {
   return new HearsayError(
     'ERR_BUSY',

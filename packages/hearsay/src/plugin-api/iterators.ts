@@ -2,7 +2,15 @@ import { checkOptions } from 'hearsay-common'
 import { BoundedStream, type BoundedStreamOptions, STREAM_OPTION_RULES } from 'hearsay-common/io'
 import type { Context } from './context.ts'
 
-/** The async iterators over one source. */
+/**
+ * The async iterators over one source.
+ *
+ * @example
+ * const iterators = new Iterators<string>(context)
+ * const items = iterators.open()
+ * iterators.push('a')
+ * await items.next() // { value: 'a', done: false }
+ */
 export class Iterators<T> {
   readonly #context: Context | undefined
   readonly #streams = new Set<BoundedStream<T>>()

@@ -5,7 +5,12 @@ import type { Message } from '../core/message.ts'
 import { WrappedEnv } from '../core/wrapped-env.ts'
 import type { Context } from './context.ts'
 
-/** Makes publishers take turns, in order, while a protocol has no capacity for another message. */
+/**
+ * Makes publishers take turns, in order, while a protocol has no capacity for another message.
+ *
+ * @example
+ * const queue = new PublishQueue(context, 100, 30_000) // tries every 100 ms, for up to 30 s
+ */
 export class PublishQueue {
   readonly #context: Context
   readonly #timeoutMs: number
@@ -49,20 +54,34 @@ export class PublishQueue {
   }
 }
 
-/** Sends all of a layer's messages over connections, which have retransmission and flow control. */
+/**
+ * Sends all of a layer's messages over connections, which have retransmission and flow control.
+ *
+ * @example
+ * const reliable: Env = new ConnectionEnv(env)
+ */
 export class ConnectionEnv extends WrappedEnv implements Env {
   override send(to: PeerId, message: Message): void {
     super.send(to, message, 'connection')
   }
 }
 
-/** @throws {HearsayError} `ERR_CLOSED` or `ERR_ABORTED`. */
+/**
+ * @throws {HearsayError} `ERR_CLOSED` or `ERR_ABORTED`.
+ * @example
+ * assertCanSend(context, AbortSignal.timeout(1000))
+ */
 export function assertCanSend(context: Context, signal: AbortSignal | undefined): void {
   context.assertOpen()
   if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'the call was aborted', { cause: signal.reason })
 }
 
-/** Formats a 53-bit message id as 14 hexadecimal digits. */
+/**
+ * Formats a 53-bit message id as 14 hexadecimal digits.
+ *
+ * @example
+ * formatId(255) // '000000000000ff'
+ */
 export function formatId(id: number): string {
   return id.toString(16).padStart(14, '0')
 }

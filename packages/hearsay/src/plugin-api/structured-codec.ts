@@ -19,6 +19,8 @@ const CONSTANTS: readonly unknown[] = [undefined, null, false, true]
  * instead of changing a value that it cannot represent.
  *
  * @throws {HearsayError} `ERR_NOT_PLAIN`
+ * @example
+ * const payload = encodeStructured({ at: new Date(0) })
  */
 export function encodeStructured(value: unknown): Uint8Array {
   const writer = new ByteWriter()
@@ -26,7 +28,13 @@ export function encodeStructured(value: unknown): Uint8Array {
   return writer.toBytes()
 }
 
-/** Decodes the result of {@link encodeStructured}. @throws {DecodeError} */
+/**
+ * Decodes the result of {@link encodeStructured}.
+ *
+ * @throws {DecodeError}
+ * @example
+ * decodeStructured(encodeStructured(new Map([['a', 1]])))
+ */
 export function decodeStructured(bytes: Uint8Array): unknown {
   const reader = new ByteReader(bytes)
   const value = read(reader, 0)

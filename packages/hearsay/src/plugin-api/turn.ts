@@ -6,7 +6,16 @@ const TURN_MS = 5
 /** Ends a turn even in virtual time, where steps take no time. */
 const MAX_STEPS = 256
 
-/** Runs steps and returns their result. It awaits `pause` whenever they have taken a turn's time. */
+/**
+ * Runs steps and returns their result. It awaits `pause` whenever they have taken a turn's time.
+ *
+ * @example
+ * function* count() {
+ *   for (let i = 0; i < 1000; i++) yield
+ *   return 'done'
+ * }
+ * await runInTurns(context.host, count(), () => new Promise((resolve) => context.host.schedule(0, resolve)))
+ */
 export async function runInTurns<R>(host: Host, steps: Steps<R>, pause: () => Promise<void>): Promise<R> {
   for (let startedAt = host.elapsed(), count = 1; ; count++) {
     const step = steps.next()

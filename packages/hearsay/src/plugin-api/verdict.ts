@@ -12,7 +12,12 @@ export type Verdict = 'accept' | 'reject' | 'ignore'
 /** A verdict, or the reason why a validator gave none. */
 export type Judgment = Verdict | { readonly error: unknown }
 
-/** Calls an application's validator, and then `onJudged` exactly once: synchronously, if the validator is synchronous. */
+/**
+ * Calls an application's validator, and then `onJudged` exactly once: synchronously, if the validator is synchronous.
+ *
+ * @example
+ * judge(context.host, 1000, () => 'accept', console.log)
+ */
 export function judge(
   host: Host,
   timeoutMs: number,

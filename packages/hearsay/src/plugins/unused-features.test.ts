@@ -1,8 +1,9 @@
 import { build } from 'esbuild'
 import { describe, expect, it } from 'vitest'
 import { inProject } from '../../../../test/support/project.ts'
+import type { AnyPlugin } from '../node/plugin.ts'
 import { virtualNetwork } from '../testing/index.ts'
-import { type AnyPlugin, cache, catalog, crdt, crossValidation, payloads, ring, singleton, store } from './index.ts'
+import { cache, catalog, crdt, crossValidation, payloads, ring, singleton, store } from './index.ts'
 
 /** Returns the protocols that send a message while members join, idle, crash and leave. */
 async function activeProtocols(plugins: readonly AnyPlugin[]): Promise<string[]> {

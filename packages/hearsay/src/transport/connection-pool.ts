@@ -1,5 +1,5 @@
-import { BoundedMap, type SocketLimits, varintLength, VarintReader, WireError, writeVarint } from 'hearsay-common'
-import { SocketBudget } from 'hearsay-common/io'
+import { BoundedMap, varintLength, VarintReader, WireError, writeVarint } from 'hearsay-common'
+import { SocketBudget, type SocketLimits } from 'hearsay-common/io'
 import type { PacketCodec } from '../codec/index.ts'
 import type { PeerId } from '../core/env.ts'
 import type { RuntimeEvent } from '../core/event.ts'

@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeUtf8, UNAUTHENTICATED_LIMITS } from 'hearsay-common'
-import { SocketBudget } from 'hearsay-common/io'
+import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
+import { SocketBudget, UNAUTHENTICATED_LIMITS } from 'hearsay-common/io'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { StreamCodec } from '../codec/index.ts'
 import { AddressBook } from '../core/address-book.ts'

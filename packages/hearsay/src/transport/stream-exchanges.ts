@@ -1,5 +1,5 @@
-import { DurationHistogram, type ExchangeStats, type SocketLimits, WireError } from 'hearsay-common'
-import { type Slot, SocketBudget, UNAUTHENTICATED_LIMITS } from 'hearsay-common/io'
+import { DurationHistogram, type ExchangeStats, WireError } from 'hearsay-common'
+import { type Slot, SocketBudget, type SocketLimits, UNAUTHENTICATED_LIMITS } from 'hearsay-common/io'
 import { LABEL_HEADER } from '../codec/frame/label.ts'
 import type { StreamCodec, StreamReader } from '../codec/index.ts'
 import type { PeerId } from '../core/env.ts'

@@ -1,4 +1,5 @@
-import { type Alive, type PeerId, type Swim, SWIM_TAGS, type Versions } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
+import { type Alive, type Swim, SWIM_TAGS, type Versions } from 'hearsay/unstable'
 import { nodeName } from './membership.ts'
 
 /**

@@ -1,5 +1,7 @@
-import { HyParView, HYPARVIEW_PROTOCOL, type PeerId } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
 import { describe, expect, it } from 'vitest'
+import { HyParView } from '../../../hearsay/src/replication/overlay/protocol/hyparview/hyparview.ts'
+import { HYPARVIEW_PROTOCOL } from '../../../hearsay/src/replication/overlay/protocol/hyparview/protocol.ts'
 import { LayerCluster, type LayerClusterOptions } from './layer-cluster.ts'
 
 /** Runs two overlay nodes, of which one joins the other. */

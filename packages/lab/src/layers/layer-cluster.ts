@@ -1,16 +1,5 @@
-import {
-  type Env,
-  isEnvelope,
-  type Layer,
-  type LayerFactory,
-  type Message,
-  type Protocol,
-  type SimOptions,
-  Simulation,
-  simWire,
-  Stack,
-  type Wire,
-} from 'hearsay/unstable'
+import type { Env, Layer, Message, Protocol } from 'hearsay/core'
+import { isEnvelope, type LayerFactory, type SimOptions, Simulation, simWire, Stack, type Wire } from 'hearsay/unstable'
 
 /** Options for {@link createSimulation}. */
 export interface LayerSimOptions extends Omit<SimOptions, 'sizeOf' | 'wire'> {

@@ -1,8 +1,9 @@
-import type { AccrualOptions, SwimOptions } from 'hearsay'
+import type { SwimOptions } from 'hearsay'
+import type { PeerId } from 'hearsay/core'
 import {
+  type AccrualOptions,
   accrualOptions,
   addAccrual,
-  type PeerId,
   Serf,
   SERF_DEFAULTS,
   SERF_TAGS,

@@ -1,4 +1,4 @@
-import type { PeerId, PeerSampler } from 'hearsay/unstable'
+import type { PeerId, PeerSampler } from 'hearsay/core'
 
 /** The neighbors of each node. */
 export type Graph = readonly (readonly PeerId[])[]

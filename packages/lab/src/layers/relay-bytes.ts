@@ -6,7 +6,7 @@ import {
   type BatchMessage,
   type Stem,
 } from 'hearsay-extras/unstable'
-import type { Message, Protocol } from 'hearsay/unstable'
+import type { Message, Protocol } from 'hearsay/core'
 import { compactBlockBytes, indexesBytes } from '../protocols/bip152/compact-block.ts'
 
 /** The size of an entry in Bitcoin's inv and getdata messages: a type and a hash. */

@@ -1,4 +1,5 @@
-import type { Latency, Message, NetworkOptions, Protocol } from 'hearsay/unstable'
+import type { Message, Protocol } from 'hearsay/core'
+import type { Latency, NetworkOptions } from 'hearsay/unstable'
 import { LayerCluster, type MountLayers } from './layer-cluster.ts'
 import { relayBytes } from './relay-bytes.ts'
 

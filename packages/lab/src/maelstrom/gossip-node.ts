@@ -1,16 +1,6 @@
 import { shuffle } from 'hearsay-common'
-import {
-  type Env,
-  type Layer,
-  type LayerEvent,
-  type Message,
-  type PeerId,
-  type PeerSampler,
-  Plumtree,
-  PLUMTREE_PROTOCOL,
-  type PlumtreeOptions,
-  type Stack,
-} from 'hearsay/unstable'
+import type { Env, Layer, LayerEvent, Message, PeerId, PeerSampler } from 'hearsay/core'
+import { Plumtree, PLUMTREE_PROTOCOL, type PlumtreeOptions, type Stack } from 'hearsay/unstable'
 import { createStack } from '../layers/layer-cluster.ts'
 import { REPAIR_TAGS } from '../protocols/repair/messages.ts'
 import type { RepairOptions } from '../protocols/repair/options.ts'

@@ -1,5 +1,5 @@
 import { randomFloat53 } from 'hearsay-common'
-import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/unstable'
+import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/core'
 import type { Body } from './envelope.ts'
 import { GossipNode } from './gossip-node.ts'
 import type { NodeOptions } from './options.ts'

@@ -1,4 +1,4 @@
-import type { Env, LayerEvent, Message, PeerId } from 'hearsay/unstable'
+import type { Env, LayerEvent, Message, PeerId } from 'hearsay/core'
 import * as v from 'valibot'
 import { type Body, type Envelope, readEnvelope, type MalformedLine, writeEnvelope } from './envelope.ts'
 import { MaelstromNode } from './maelstrom-node.ts'

@@ -1,4 +1,5 @@
-import { type Env, type Message, packet, type PeerId, WrappedEnv } from 'hearsay/unstable'
+import { type Env, type Message, type PeerId, WrappedEnv } from 'hearsay/core'
+import { packet } from 'hearsay/unstable'
 import { MAX_PARTS } from './peer-wire.ts'
 
 /** The timer kind of the batcher. No stack has enough layers to use it. */

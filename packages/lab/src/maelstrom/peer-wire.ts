@@ -1,14 +1,13 @@
+import type { Message, Protocol } from 'hearsay/core'
 import {
   type Envelope,
   envelope,
   isEnvelope,
-  type Message,
   PACKET,
   type Packet,
   PLUMTREE_PROTOCOL,
   PLUMTREE_TAGS,
   type PlumtreeMessage,
-  type Protocol,
 } from 'hearsay/unstable'
 import * as v from 'valibot'
 import { REPAIR_TAGS, type RepairMessage } from '../protocols/repair/messages.ts'

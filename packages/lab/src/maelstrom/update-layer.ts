@@ -1,4 +1,4 @@
-import type { Env, Layer, LayerEvent } from 'hearsay/unstable'
+import type { Env, Layer, LayerEvent } from 'hearsay/core'
 import type { PublicationEvent, RepairEvent } from '../protocols/repair/events.ts'
 import type { BroadcastRepair } from '../protocols/repair/repair.ts'
 import type { Json } from './json.ts'

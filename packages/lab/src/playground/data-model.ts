@@ -1,5 +1,5 @@
 import type { ReplicatedStore, Topic } from 'hearsay'
-import { HearsayError } from 'hearsay/plugins'
+import { HearsayError } from 'hearsay/core'
 import { nodeName } from '../layers/membership.ts'
 import { informedByRound, spreadCurve, upTo } from './curves.ts'
 import type { Counter, Curve } from './frame.ts'

@@ -6,7 +6,7 @@ import {
   topicScoreOptions,
   unsignedPolicy,
 } from 'hearsay-extras/unstable'
-import type { NeighborEvent, PeerId } from 'hearsay/unstable'
+import type { NeighborEvent, PeerId } from 'hearsay/core'
 import { PersistentConnections, TOPIC } from '../experiments/gossipsub/topic-net.ts'
 import { type Graph, randomGraph, staticSampler } from '../layers/random-graph.ts'
 import { OPINIONS } from './frame.ts'

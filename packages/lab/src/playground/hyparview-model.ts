@@ -1,10 +1,10 @@
 import { deriveSeed } from 'hearsay-common'
+import type { PeerId } from 'hearsay/core'
 import {
   type ConnectionEvent,
   HyParView,
   HYPARVIEW_PROTOCOL,
   type HyParViewViews,
-  type PeerId,
   Plumtree,
   PLUMTREE_PROTOCOL,
 } from 'hearsay/unstable'

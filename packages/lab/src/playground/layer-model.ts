@@ -1,4 +1,5 @@
-import type { DeliveredEvent, Envelope, Message, Simulation, TopicMessageEvent } from 'hearsay/unstable'
+import type { DeliveredEvent, Message, TopicMessageEvent } from 'hearsay/core'
+import type { Envelope, Simulation } from 'hearsay/unstable'
 import { LayerCluster, type LayerSimOptions, type MountLayers } from '../layers/layer-cluster.ts'
 import type { PacketKind } from './frame.ts'
 import type { PacketContent } from './packets.ts'

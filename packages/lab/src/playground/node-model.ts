@@ -1,13 +1,7 @@
 import type { HearsayNode } from 'hearsay'
-import {
-  HearsayError,
-  type Plugin,
-  type PluginContext,
-  ring,
-  type RingApi,
-  store,
-  type StoreApi,
-} from 'hearsay/plugins'
+import { HearsayError } from 'hearsay/core'
+import type { Plugin, PluginContext } from 'hearsay/plugin-api'
+import { ring, type RingApi, store, type StoreApi } from 'hearsay/plugins'
 import { type VirtualNetwork, virtualNetwork, type VirtualNodeOptions } from 'hearsay/testing'
 import { type Simulation, SWIM_TAGS } from 'hearsay/unstable'
 import { nodeName } from '../layers/membership.ts'

@@ -1,12 +1,5 @@
-import {
-  type Channel,
-  type Env,
-  type Envelope,
-  type LayerEvent,
-  type Message,
-  type PeerId,
-  WrappedEnv,
-} from 'hearsay/unstable'
+import { type Channel, type Env, type LayerEvent, type Message, type PeerId, WrappedEnv } from 'hearsay/core'
+import type { Envelope } from 'hearsay/unstable'
 import type { MountLayers } from '../layers/layer-cluster.ts'
 import { emptyCurve, hopCurve } from './curves.ts'
 import type { Counter, Curve } from './frame.ts'

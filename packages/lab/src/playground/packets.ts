@@ -1,4 +1,4 @@
-import type { Message } from 'hearsay/unstable'
+import type { Message } from 'hearsay/core'
 import { type Frame, PACKET_KINDS, type PacketKind } from './frame.ts'
 
 /** A message of a layer, a datagram of a whole node, or a piece of its TCP stream. */

@@ -1,5 +1,5 @@
 import { Rumor, RUMOR_PROTOCOL, type RumorOptions, WeightedSampler } from 'hearsay-extras/unstable'
-import type { Env, PeerId, PeerSampler } from 'hearsay/unstable'
+import type { Env, PeerId, PeerSampler } from 'hearsay/core'
 import { uniformSampler } from '../experiments/rumor/rumor-cluster.ts'
 import { rumorSize } from '../experiments/rumor/rumor-size.ts'
 import type { SpreadMode, StopRule } from '../population/index.ts'

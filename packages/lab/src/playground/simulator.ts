@@ -1,4 +1,5 @@
-import type { PeerId, SimNode, Undo } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
+import type { SimNode, Undo } from 'hearsay/unstable'
 import { nodeName } from '../layers/membership.ts'
 import { TimeSeries } from './curves.ts'
 import { DataModel } from './data-model.ts'

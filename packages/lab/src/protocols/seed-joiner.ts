@@ -1,4 +1,5 @@
-import type { Env, Layer, Membership, PeerId, Serf } from 'hearsay/unstable'
+import type { Env, Layer, PeerId } from 'hearsay/core'
+import type { Membership, Serf } from 'hearsay/unstable'
 
 /** The range of the delay between attempts, in milliseconds. Each delay is sampled uniformly. */
 export type DelayRange = readonly [min: number, max: number]

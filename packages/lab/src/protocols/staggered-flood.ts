@@ -1,4 +1,4 @@
-import { BYTES, defineProtocol, type Env, type Layer, list, type PeerId, type Protocol, record } from 'hearsay/unstable'
+import { BYTES, defineProtocol, type Env, type Layer, list, type PeerId, type Protocol, record } from 'hearsay/core'
 
 /** The payloads of one flush. */
 export interface FloodMessage {

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createKeyPair, type HearsayNode, issueCertificate, type NodeOptions, type StrictOptions } from 'hearsay'
-import { openNode } from 'hearsay/internal'
-import type { AnyPlugin, BaseNode } from 'hearsay/plugins'
+import type { AnyPlugin, BaseNode } from 'hearsay/plugin-api'
+import { openNode } from 'hearsay/unstable/node'
 import { NetworkClock, type NetworkModel, type StudyNetwork, type StudyNodeOptions } from './network.ts'
 
 const JOIN_TIMEOUT_MS = 60_000

@@ -1,5 +1,5 @@
 import type { HearsayNode, StrictOptions } from 'hearsay'
-import type { AnyPlugin, BaseNode } from 'hearsay/plugins'
+import type { AnyPlugin, BaseNode } from 'hearsay/plugin-api'
 import type { VirtualNetwork, VirtualNetworkOptions, VirtualNodeOptions } from 'hearsay/testing'
 
 /** The model of a virtual network. Of these options, a loopback network uses only `strict`. */

@@ -1,5 +1,5 @@
 import type { HearsayNode, StrictOptions } from 'hearsay'
-import type { AnyPlugin, BaseNode } from 'hearsay/plugins'
+import type { AnyPlugin, BaseNode } from 'hearsay/plugin-api'
 import { type VirtualNetwork, virtualNetwork } from 'hearsay/testing'
 import { NetworkClock, type NetworkModel, type StudyNetwork, type StudyNodeOptions } from './network.ts'
 

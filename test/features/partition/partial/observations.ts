@@ -1,4 +1,4 @@
-import type { RelayedMember } from '../../../../packages/hearsay/src/index.ts'
+import type { RelayedMember } from '../../../../packages/hearsay/src/transport/router.ts'
 
 export const NAMES: readonly string[] = ['a', 'b', 'c', 'd', 'e']
 export const KEYS: readonly string[] = Array.from({ length: 60 }, (_, i) => `key ${i}`)

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { Command } from 'commander'
 import { errorMessage } from 'hearsay-common'
-import type { IdentityContents } from 'hearsay/internal'
+import type { IdentityContents } from 'hearsay/admin'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
 import { Output, outputMode } from '../output/output.ts'
@@ -68,7 +68,7 @@ async function printContents(value: string, options: { operator?: string; json?:
 
 /** Decodes a public key or a certificate, or a file with one of them or with a private key. */
 export async function inspect(value: string): Promise<IdentityContents> {
-  const { inspectIdentity } = await import('hearsay/internal')
+  const { inspectIdentity } = await import('hearsay/admin')
   const text = /^hs-(?:pub|cert)-[0-9a-f]+$/.test(value) ? value : read(value)
   return attempt(`cannot use ${value}`, () => inspectIdentity(text))
 }

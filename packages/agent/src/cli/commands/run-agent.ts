@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError } from 'hearsay'
-import { DEFAULT_LEAVE_TIMEOUT_MS } from 'hearsay/internal'
+import { DEFAULTS } from 'hearsay/admin'
 import { readDns } from '../../config/read-dns.ts'
 import {
   type AdjustableLogger,
@@ -104,7 +104,7 @@ function stopWithParent(agent: Agent): void {
  */
 function leaveOnSignals(
   starting: Promise<Agent>,
-  { leaveTimeoutMs = DEFAULT_LEAVE_TIMEOUT_MS }: AgentOptions,
+  { leaveTimeoutMs = DEFAULTS.leaveTimeoutMs }: AgentOptions,
   logger: AdjustableLogger,
 ): { readonly isLeaving: boolean } {
   const state = { isLeaving: false }

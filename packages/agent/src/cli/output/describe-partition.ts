@@ -1,5 +1,6 @@
-import type { PartitionEvent, BrokenLink, PartitionView } from 'hearsay'
+import type { PartitionEvent, PartitionView } from 'hearsay'
 import { escapeForTerminal } from 'hearsay-common'
+import type { BrokenLink } from 'hearsay/admin'
 
 /** Formats a partition event as one line. */
 export function describePartition(event: PartitionEvent): string {

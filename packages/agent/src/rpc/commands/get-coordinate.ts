@@ -1,5 +1,5 @@
 import { bool, struct, text } from 'hearsay-common/msgpack'
-import { COORDINATE, type CoordinateBody, coordinateBody } from 'hearsay/internal'
+import { COORDINATE, type CoordinateBody, coordinateBody } from 'hearsay-common/msgpack'
 import type { RpcCommand } from '../command.ts'
 
 interface CoordinateRequest {

@@ -1,7 +1,6 @@
 import {
   blob,
   bool,
-  float,
   type GoCodec,
   int,
   lamport,
@@ -246,20 +245,4 @@ const UDP_ADDR: GoCodec<UdpAddrBody> = struct<UdpAddrBody>([
 export const RELAY_HEADER: Struct<RelayHeader> = struct<RelayHeader>([
   ['DestAddr', UDP_ADDR],
   ['DestName', text],
-])
-
-/** A network coordinate. Distances are in seconds. */
-export interface CoordinateBody {
-  Vec: readonly number[]
-  Error: number
-  Adjustment: number
-  Height: number
-}
-
-/** The codec for the coordinate that Serf adds to acks, after a version byte of 1. */
-export const COORDINATE: Struct<CoordinateBody> = struct<CoordinateBody>([
-  ['Vec', listOf(float)],
-  ['Error', float],
-  ['Adjustment', float],
-  ['Height', float],
 ])

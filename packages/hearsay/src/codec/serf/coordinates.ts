@@ -1,8 +1,7 @@
 import { WireError } from 'hearsay-common'
-import { MsgpackReader, MsgpackWriter } from 'hearsay-common/msgpack'
+import { COORDINATE, coordinateBody, MsgpackReader, MsgpackWriter } from 'hearsay-common/msgpack'
 import type { Coordinate } from '../../membership/coordinates/coordinate.ts'
 import type { CoordinateCodec } from '../../membership/coordinates/coordinates.ts'
-import { COORDINATE, type CoordinateBody } from './bodies.ts'
 
 /** The first byte of an ack's payload. */
 const VERSION = 1
@@ -16,11 +15,6 @@ export function encodeCoordinate(coordinate: Coordinate): Uint8Array {
   writer.byte(VERSION)
   COORDINATE.write(writer, coordinateBody(coordinate))
   return writer.copy()
-}
-
-/** Converts a coordinate to Serf's wire struct. */
-export function coordinateBody({ vec, error, adjustment, height }: Coordinate): CoordinateBody {
-  return { Vec: vec, Error: error, Adjustment: adjustment, Height: height }
 }
 
 /**

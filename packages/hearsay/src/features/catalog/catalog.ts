@@ -43,11 +43,11 @@ const DISCOVER_TIMEOUT_MS = 10_000
 /** Implements `node.catalog`. */
 export class NodeCatalog extends EventEmitter<CatalogEvents> implements Catalog {
   readonly view: CatalogView
-  /** @internal See {@link loadLocalNodes}. */
+  /** @internal See {@link CatalogHooks.loadLocalNodes}. */
   localNodeLoader: ((isInUse: boolean) => Promise<unknown> | undefined) | undefined
-  /** @internal See {@link onReturn}. */
+  /** @internal See {@link CatalogHooks.onReturn}. */
   onReturn: (() => void) | undefined
-  /** @internal See {@link withReservedRoom}. */
+  /** @internal See {@link CatalogHooks.withReservedRoom}. */
   isRoomReserved = false
   readonly #context: Context
   readonly #layer: CatalogGossip
@@ -231,7 +231,7 @@ export class NodeCatalog extends EventEmitter<CatalogEvents> implements Catalog 
   #writePolicy(): void {
     const [isAnnounced, hasLocalNodes] = [this.#announcedAfter !== undefined, this.#hasLocalNodes]
     const record = { kind: 'restart', ...this.#policy, isAnnounced, hasLocalNodes } as const
-    withReservedRoom(this, () => this.#write([record]))
+    catalogHooks(this).withReservedRoom(() => this.#write([record]))
   }
 
   #select(name: string, query: InstanceQuery): readonly ServiceInstance[] {
@@ -302,33 +302,43 @@ export class NodeCatalog extends EventEmitter<CatalogEvents> implements Catalog 
   }
 }
 
-/** Returns the entries that a node gossips, for a copy in a strong store. */
-export function ownEntries(catalog: Catalog): Readonly<Pick<OwnerState, 'version' | 'entries'>> {
-  return (catalog as NodeCatalog).own
-}
-
-/** Exempts changes from the limit on all of a node's entries. The caller must keep its own within 1.5 times that limit. */
-export function withReservedRoom(catalog: Catalog, change: () => void): void {
-  const target = catalog as NodeCatalog
-  target.isRoomReserved = true
-  try {
-    change()
-  } finally {
-    target.isRoomReserved = false
-  }
+/** What a program needs to manage a node's catalog, as the agent does. */
+export interface CatalogHooks {
+  /** Returns the entries that the node gossips, for a copy in a strong store. */
+  ownEntries(): Readonly<Pick<OwnerState, 'version' | 'entries'>>
+  /** Exempts changes from the limit on all of a node's entries. The caller must keep its own within 1.5 times that limit. */
+  withReservedRoom(change: () => void): void
+  /**
+   * Delays the catalog's readiness until the nodes that are listed with `gossip: false` are loaded.
+   * @param load - Called when the first copy has arrived, with whether any member lists such nodes. It must settle when the node closes.
+   */
+  loadLocalNodes(load: (isInUse: boolean) => Promise<unknown> | undefined): void
+  /** Calls `action` before the node's entries spread, if the cluster that it joins has declared it failed or does not know it. */
+  onReturn(action: () => void): void
 }
 
 /**
- * Delays the catalog's readiness until the nodes that are listed with `gossip: false` are loaded.
- * @param load - Called when the first copy has arrived, with whether any member lists such nodes. It must settle when the node closes.
+ * Returns the hooks of a node's catalog.
+ *
+ * @example
+ * await using member = await createNode({ plugins: [catalog()] })
+ * catalogHooks(member.catalog).onReturn(() => console.log('run the health checks again'))
  */
-export function loadLocalNodes(catalog: Catalog, load: NodeCatalog['localNodeLoader']): void {
-  ;(catalog as NodeCatalog).localNodeLoader = load
-}
-
-/** Calls `action` before this node's entries spread, if the cluster that it joins has declared it failed or does not know it. */
-export function onReturn(catalog: Catalog, action: () => void): void {
-  ;(catalog as NodeCatalog).onReturn = action
+export function catalogHooks(catalog: Catalog): CatalogHooks {
+  const target = catalog as NodeCatalog
+  return {
+    ownEntries: () => target.own,
+    withReservedRoom(change) {
+      target.isRoomReserved = true
+      try {
+        change()
+      } finally {
+        target.isRoomReserved = false
+      }
+    },
+    loadLocalNodes: (load) => void (target.localNodeLoader = load),
+    onReturn: (action) => void (target.onReturn = action),
+  }
 }
 
 function tooLarge(what: string, bytes: number, maxBytes: number): HearsayError {

@@ -27,7 +27,12 @@ export function keyOf(node: string, serviceId = ''): string {
   return `${node}\n${serviceId}`
 }
 
-/** Returns the key and the JSON value of a record. The value omits empty fields and those in the key. */
+/**
+ * Returns the key and the JSON value of a record. The value omits empty fields and those in the key.
+ *
+ * @example
+ * const [id, json] = encodeRecord({ kind: 'service', node: 'web-1', service: toService({ name: 'web' }) })
+ */
 export function encodeRecord(record: CatalogRecord): readonly [key: string, json: string] {
   if (record.kind === 'restart') {
     const { graceMs, isAnnounced, hasLocalNodes = false, bootId } = record
@@ -42,7 +47,14 @@ export function encodeRecord(record: CatalogRecord): readonly [key: string, json
   return [keyOf(record.node, service.id), compactJson({ ...service, id: '', weights })]
 }
 
-/** @throws If the entry is not valid. */
+/**
+ * Decodes an entry of the catalog.
+ *
+ * @throws If the entry is not valid.
+ * @example
+ * const [id, json] = encodeRecord({ kind: 'service', node: 'web-1', service: toService({ name: 'web' }) })
+ * decodeRecord(id, json).kind // 'service'
+ */
 export function decodeRecord(key: string, json: string): CatalogRecord {
   const value: unknown = JSON.parse(json)
   if (key === '') {

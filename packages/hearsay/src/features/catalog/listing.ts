@@ -277,7 +277,12 @@ export class Listing {
   }
 }
 
-/** Returns a node's checks, with the one that reports whether its member has failed. */
+/**
+ * Returns a node's checks, with the one that reports whether its member has failed.
+ *
+ * @example
+ * withSerfHealth([], true)[0]?.status // 'critical'
+ */
 export function withSerfHealth(checks: readonly HealthCheck[], isFailed: boolean): readonly HealthCheck[] {
   return Object.freeze([isFailed ? FAILED : ALIVE, ...checks.filter(({ id }) => id !== ALIVE.id)])
 }

@@ -51,6 +51,8 @@ export function checkIdentifier(what: string, name: string): string {
  * Validates a registration, and returns a frozen copy with all defaults. Equal services have equal JSON.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
+ * @example
+ * toService({ name: 'web', port: 80 }).id // 'web'
  */
 export function toService(input: ServiceRegistration): Service {
   checkOptions(input, {
@@ -92,6 +94,8 @@ export function toService(input: ServiceRegistration): Service {
  * Like {@link toService}, for a node.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
+ * @example
+ * toNode({ name: 'db-1', address: '10.0.0.7' })
  */
 export function toNode(input: NodeUpdate & { readonly name: string }): NodeDescription {
   checkOptions(input, {

@@ -8,6 +8,8 @@ export const QUERY_RULES: Rules<InstanceQuery> = { tags: STRINGS, passing: 'bool
  * Filters and orders instances. Those without an estimate of the round-trip time come last.
  *
  * @param rtt - Estimates the round-trip time between two members, like `node.rtt()`: `b` defaults to this node.
+ * @example
+ * selectInstances([], { passing: true, near: true }, (from, to) => node.rtt(from, to))
  */
 export function selectInstances(
   instances: readonly ServiceInstance[],

@@ -23,6 +23,9 @@ interface ServiceRow {
 
 /**
  * A copy of a datacenter's catalog, indexed by node and by service. Writing what it already has changes nothing.
+ *
+ * @example
+ * const copy = new CatalogTable('dc1', Date.now)
  */
 export class CatalogTable implements CatalogView {
   readonly datacenter: string

@@ -45,6 +45,8 @@ export function handleDiagnosticQueries(
  *
  * @param groups - The digest groups to include.
  * @param after - The last member name of the previous page.
+ * @example
+ * node.diagnosis.ask(DIAGNOSTICS.view, viewRequest([0, 1], ''), { timeoutMs: 1000 })
  */
 export function viewRequest(groups: readonly number[], after: string): Uint8Array {
   const request = Uint8Array.of(0, 0, 0, 0, ...encodeUtf8(after))

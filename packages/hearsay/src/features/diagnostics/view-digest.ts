@@ -12,6 +12,9 @@ const DIGEST_BYTES = 4
 /**
  * Returns whether a member is still running. Other members are excluded from comparisons, because nodes reap them at
  * different times and new nodes never learn of them.
+ *
+ * @example
+ * const running = node.members().filter(({ status }) => isRunning(status))
  */
 export function isRunning(status: MemberStatus): boolean {
   return status === 'alive' || status === 'suspect' || status === 'leaving'
@@ -36,7 +39,12 @@ export function viewDigest(members: readonly Member[]): string {
   return toBase64(Uint8Array.from(digests.flatMap((digest) => [...digest])))
 }
 
-/** Returns the groups in which the digests are not all equal. */
+/**
+ * Returns the groups in which the digests are not all equal.
+ *
+ * @example
+ * differingGroups(['AAAAAA==', 'AAAAAQ==']) // [0]
+ */
 export function differingGroups(digests: readonly string[]): number[] {
   const parts = digests.map((digest) => fromBase64(digest) ?? new Uint8Array(0))
   const partOf = (digest: Uint8Array, group: number): string =>

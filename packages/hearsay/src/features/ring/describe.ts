@@ -30,7 +30,12 @@ export interface RingDescription {
   readonly placement: Placement
 }
 
-/** Asks all live hearsay members for their rings. `silent` names those that gave no valid answer. All lists are sorted. */
+/**
+ * Asks all live hearsay members for their rings. `silent` names those that gave no valid answer. All lists are sorted.
+ *
+ * @example
+ * const { rings, silent } = await describeRings(node)
+ */
 export async function describeRings(node: BaseNode & RpcApi): Promise<{ rings: RingDescription[]; silent: string[] }> {
   const members = node
     .members()

@@ -1,7 +1,8 @@
 import { once } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import { CounterRing, keyOwnedBy, keysOf } from '../../../../../test/support/counter-ring.ts'
-import { RemoteError, type RingChange, ring } from '../../plugins/index.ts'
+import { ring, type RingChange } from '../../plugins/index.ts'
+import { RemoteError } from '../rpc/api.ts'
 
 const never = (): Promise<never> => new Promise(() => {})
 

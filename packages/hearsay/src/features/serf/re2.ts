@@ -58,6 +58,8 @@ const ASCII_CLASSES = new Map([
  * Compiles an expression to a function that returns whether it matches anywhere in a text.
  *
  * @throws {SyntaxError} If the expression is invalid.
+ * @example
+ * compileExpression('^web-')('web-1') // true
  */
 export function compileExpression(expression: string): (text: string) => boolean {
   const start = new Parser(expression).parse().build(newState([]))

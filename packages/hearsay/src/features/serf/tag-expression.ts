@@ -22,7 +22,12 @@ export function matchesTags(tags: Readonly<Record<string, string>>, filters: rea
   }
 }
 
-/** Returns the steps that the filters take for each character. Throws if they are too expensive to evaluate. */
+/**
+ * Returns the steps that the filters take for each character. Throws if they are too expensive to evaluate.
+ *
+ * @example
+ * assertWithinStepLimit([{ expression: '^web-' }])
+ */
 export function assertWithinStepLimit(filters: readonly Pick<TagFilter, 'expression'>[]): number {
   let steps = 0
   for (const { expression } of filters) {

@@ -1,9 +1,10 @@
 import { ByteWriter } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import type { OpenStoreOptions, ReplicatedStore, RestoreChange, RestoreOptions, RestoreResult } from '../../index.ts'
-import type { MemoryDisk } from '../../testing/index.ts'
-import { withChecksum } from './protocol/replica/checksum.ts'
 import { dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
+import type { OpenStoreOptions, ReplicatedStore } from '../../index.ts'
+import type { MemoryDisk } from '../../testing/index.ts'
+import type { RestoreChange, RestoreOptions, RestoreResult } from './backup-api.ts'
+import { withChecksum } from './protocol/replica/checksum.ts'
 
 const DAY_MS = 86_400_000
 const NOTHING = { restored: 0, deleted: 0, quarantined: 0, skipped: 0 }

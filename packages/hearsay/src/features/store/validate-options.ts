@@ -96,7 +96,13 @@ export function validateSet(key: string, value: unknown, options: StoredWriteOpt
   if (options !== undefined) checkOptions(options, SET_RULES)
 }
 
-/** Validates the options of `delete()` and `batch()`. @throws {HearsayError} `ERR_BAD_OPTION` */
+/**
+ * Validates the options of `delete()` and `batch()`.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION`
+ * @example
+ * validateAckOptions({ timeoutMs: 1000 })
+ */
 export function validateAckOptions(options: WriteAckOptions | undefined): void {
   if (options !== undefined) checkOptions(options, ACK_RULES)
 }

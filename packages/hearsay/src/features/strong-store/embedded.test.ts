@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { SlowStorage } from '../../../../../test/support/slow-storage.ts'
 import { list, put, STRONG_STORE_CONTRACT, take, write } from '../../../../../test/support/strong-store-contract.ts'
+import { embeddedStore } from '../../plugins/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
-import { type EmbeddedStoreOptions, embeddedStore } from '../../plugins/index.ts'
+import type { EmbeddedStoreOptions } from './embedded.ts'
 
 async function createCluster(options: Partial<EmbeddedStoreOptions> = { path: '/strong' }) {
   const net = virtualNetwork()

@@ -43,7 +43,13 @@ export function isValidCoordinate(
   return isBounded && height >= 0 && error >= 0 && error <= ERROR_MAX
 }
 
-/** Returns the estimated round-trip time between two nodes, in seconds, truncated to nanoseconds as in Serf. */
+/**
+ * Returns the estimated round-trip time between two nodes, in seconds, truncated to nanoseconds as in Serf.
+ *
+ * @example
+ * const [here, there] = [node.coordinate(), node.coordinate('db-1')]
+ * if (here && there) console.log(distance(here, there))
+ */
 export function distance(a: Coordinate, b: Coordinate): number {
   const raw = rawDistance(a, b)
   const adjusted = raw + a.adjustment + b.adjustment

@@ -2,7 +2,14 @@ import { assertStoreFormat } from '../../features/store/index.ts'
 import { assertStrongFormat } from '../../features/strong-store/index.ts'
 import { LmdbStorage } from './lmdb-storage.ts'
 
-/** Checks that a store's existing folder can be opened, and changes no data. @throws {HearsayError} As opening it would. */
+/**
+ * Checks that a store's existing folder can be opened, and changes no data.
+ *
+ * @throws {HearsayError} As opening it would.
+ * @example
+ * await (await lockFolder('inventory')).close()
+ * await checkFolder('inventory', 'replicated')
+ */
 export async function checkFolder(folder: string, kind: 'replicated' | 'strong'): Promise<void> {
   const storage = await LmdbStorage.open(folder, { onFailure() {} })
   try {

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto'
-import { access, constants, link, mkdir, rm, stat, statfs } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { access, constants, link, rm, stat, statfs } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
 import { HearsayError } from 'hearsay-common'
 import { fileError, PRIVATE_FILE_MODE } from 'hearsay-common/io'
-import { flushFolder, hideFromPrograms, optionalDependencyError } from 'hearsay-common/node'
+import { createFolder, flushFolder, hideFromPrograms, optionalDependencyError } from 'hearsay-common/node'
 import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
 import { keyEncoder, recordEncoder } from './lmdb-codec.ts'
 import { assertIntact, inUseError } from './lmdb-integrity.ts'
@@ -84,21 +84,6 @@ async function loadLmdb(): Promise<Lmdb> {
   } catch (cause) {
     throw optionalDependencyError('lmdb', 'a durable store', cause)
   }
-}
-
-/**
- * Creates a folder that only this user can access, unless it exists, and flushes its parent so that it survives a power
- * loss. The parent must exist.
- */
-export async function createFolder(folder: string): Promise<void> {
-  await mkdir(folder, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT')
-      throw new HearsayError('ERR_NO_SUCH_FILE', `cannot create ${folder}: create its parent directory first`, {
-        cause: error,
-      })
-    if (error.code !== 'EEXIST') throw error
-  })
-  await flushFolder(dirname(folder)).catch(() => {}) // if the parent is unreadable, this process did not create the folder
 }
 
 /** The lmdb package can crash the process when it fails to open a file. */

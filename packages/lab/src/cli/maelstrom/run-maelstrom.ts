@@ -1,7 +1,7 @@
 import { CliError, EXIT } from 'hearsay-agent/internal'
 import { nearest } from 'hearsay-common'
-import { TimerDriver } from 'hearsay/internal'
-import type { LagEvent } from 'hearsay/unstable'
+import type { LagEvent } from 'hearsay/core'
+import { TimerDriver } from 'hearsay/unstable/node'
 import {
   isWorkload,
   MaelstromServer,

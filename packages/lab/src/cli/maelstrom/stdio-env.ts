@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { Rng } from 'hearsay-common'
-import type { TimerDriver } from 'hearsay/internal'
-import type { Env, Message, PeerId, TimerId } from 'hearsay/unstable'
+import type { Env, Message, PeerId, TimerId } from 'hearsay/core'
+import type { TimerDriver } from 'hearsay/unstable/node'
 import { writePeerMessage } from '../../maelstrom/index.ts'
 
 /** The `Env` of a node whose network is Maelstrom, reached through standard input and output. */

@@ -1,7 +1,7 @@
-import type { AccrualOptions, SwimOptions } from 'hearsay'
+import type { SwimOptions } from 'hearsay'
 import { agentOptions, ConfigError, loadConfig } from 'hearsay-agent'
 import { HearsayError } from 'hearsay-common'
-import { accrualOptions, swimOptions } from 'hearsay/unstable'
+import { type AccrualOptions, accrualOptions, swimOptions } from 'hearsay/unstable'
 import type { NodeSettings } from '../../experiments/plan/processes.ts'
 
 /** The settings that a simulated node takes from a configuration file, with defaults applied. */

@@ -1,6 +1,7 @@
 import { Rng } from 'hearsay-common'
 import { BATCH_PROTOCOL, BATCH_TAGS, type BatchOptions, BatchRelay } from 'hearsay-extras/unstable'
-import type { Message, PeerId, Simulation } from 'hearsay/unstable'
+import type { Message, PeerId } from 'hearsay/core'
+import type { Simulation } from 'hearsay/unstable'
 import { ENVELOPE_BYTES } from '../../layers/relay-bytes.ts'
 import { LONG_TIMEOUT_MS, relayNetwork } from '../../layers/relay-network.ts'
 import { memoizedSha256 } from '../../layers/sha256.ts'

@@ -1,6 +1,7 @@
 import { deriveSeed, randomInt, Rng } from 'hearsay-common'
 import { ANNOUNCE_PROTOCOL, ANNOUNCE_TAGS, type AnnounceOptions, AnnounceRelay } from 'hearsay-extras/unstable'
-import type { DeliveredEvent, Message, Simulation } from 'hearsay/unstable'
+import type { DeliveredEvent, Message } from 'hearsay/core'
+import type { Simulation } from 'hearsay/unstable'
 import { staticSampler, randomGraph } from '../../layers/random-graph.ts'
 import { ENVELOPE_BYTES } from '../../layers/relay-bytes.ts'
 import { LONG_TIMEOUT_MS, relayNetwork } from '../../layers/relay-network.ts'

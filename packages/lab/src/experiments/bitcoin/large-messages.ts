@@ -1,6 +1,6 @@
 import { deriveSeed, Rng } from 'hearsay-common'
 import { ANNOUNCE_PROTOCOL, AnnounceRelay } from 'hearsay-extras/unstable'
-import type { DeliveredEvent } from 'hearsay/unstable'
+import type { DeliveredEvent } from 'hearsay/core'
 import { staticSampler, randomGraph } from '../../layers/random-graph.ts'
 import { LONG_TIMEOUT_MS, relayNetwork } from '../../layers/relay-network.ts'
 import { sha256 } from '../../layers/sha256.ts'

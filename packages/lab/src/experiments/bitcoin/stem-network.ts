@@ -16,9 +16,9 @@ import {
   type LayerEvent,
   type Message,
   type PeerId,
-  type Simulation,
   WrappedEnv,
-} from 'hearsay/unstable'
+} from 'hearsay/core'
+import type { Simulation } from 'hearsay/unstable'
 import { type Graph, staticSampler, randomGraph } from '../../layers/random-graph.ts'
 import { LONG_TIMEOUT_MS, relayNetwork } from '../../layers/relay-network.ts'
 import { memoizedSha256 } from '../../layers/sha256.ts'

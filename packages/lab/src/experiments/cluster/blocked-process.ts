@@ -1,13 +1,6 @@
 import { randomFloat } from 'hearsay-common'
-import {
-  type Channel,
-  type Env,
-  type Layer,
-  type LayerEvent,
-  type Message,
-  type PeerId,
-  SWIM_TAGS,
-} from 'hearsay/unstable'
+import type { Channel, Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/core'
+import { SWIM_TAGS } from 'hearsay/unstable'
 import { type Gate, GatedEnv } from './gated-env.ts'
 
 /** Describes the threads of a simulated process. */

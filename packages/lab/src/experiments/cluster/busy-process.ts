@@ -1,4 +1,4 @@
-import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/unstable'
+import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/core'
 
 /**
  * A CPU-starved process: incoming messages wait in a FIFO queue, and each takes a fixed service time. Timers fire

@@ -1,4 +1,4 @@
-import type { MembershipEvent } from 'hearsay/unstable'
+import type { MembershipEvent } from 'hearsay/core'
 import { indexOf, type SwimCluster } from './swim-cluster.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { type Channel, type Env, type Message, type PeerId, type TimerId, WrappedEnv } from 'hearsay/unstable'
+import { type Channel, type Env, type Message, type PeerId, type TimerId, WrappedEnv } from 'hearsay/core'
 
 /** Blocks a process: while the gate is closed, the process neither sends nor receives. */
 export interface Gate {

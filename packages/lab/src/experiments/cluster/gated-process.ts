@@ -1,4 +1,4 @@
-import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/unstable'
+import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/core'
 import { type Gate, GatedEnv } from './gated-env.ts'
 
 /**

@@ -1,5 +1,6 @@
 import { HearsayError, type HearsayNode } from 'hearsay'
-import { type BaseNode, type Plugin, store } from 'hearsay/plugins'
+import type { BaseNode, Plugin } from 'hearsay/plugin-api'
+import { store } from 'hearsay/plugins'
 import {
   type VirtualNetwork,
   virtualNetwork,

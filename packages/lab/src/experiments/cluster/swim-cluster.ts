@@ -1,11 +1,9 @@
-import type { AccrualOptions, SwimOptions } from 'hearsay'
+import type { SwimOptions } from 'hearsay'
+import type { Env, Layer, MembershipEvent, MemberView } from 'hearsay/core'
 import {
+  type AccrualOptions,
   BARE_VERSIONS,
-  type Env,
-  type Layer,
   type LayerFactory,
-  type MembershipEvent,
-  type MemberView,
   type NetworkOptions,
   type SimNode,
   type Swim,

@@ -1,5 +1,6 @@
 import { randomInt } from 'hearsay-common'
-import type { Env, PeerId, PeerSampler, Simulation } from 'hearsay/unstable'
+import type { Env, PeerId, PeerSampler } from 'hearsay/core'
+import type { Simulation } from 'hearsay/unstable'
 
 /** Returns a sampler that picks one peer uniformly from all other simulated nodes, including crashed ones. */
 export function uniformPeerSampler(sim: Simulation, env: Env): PeerSampler {

@@ -1,5 +1,6 @@
 import { encodeUtf8, randomInt } from 'hearsay-common'
-import { type Alive, type Message, PACKET, type Packet, SWIM_TAGS, type Wire } from 'hearsay/unstable'
+import type { Message } from 'hearsay/core'
+import { type Alive, PACKET, type Packet, SWIM_TAGS, type Wire } from 'hearsay/unstable'
 
 /** Selects the datagram and the bit to flip. */
 export interface FlipTarget {

@@ -1,5 +1,5 @@
-import type { StoreOptions } from 'hearsay'
-import { type Env, MemoryStorage, STORE_PROTOCOL, StoreReplica } from 'hearsay/unstable'
+import type { Env } from 'hearsay/core'
+import { MemoryStorage, STORE_PROTOCOL, type StoreOptions, StoreReplica } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { uniformPeerSampler } from '../cluster/uniform-peer-sampler.ts'
 

@@ -1,6 +1,7 @@
 import { CassandraPhiAccrual } from 'hearsay'
 import { ENDPOINT_PROTOCOL, EndpointGossip, type EndpointGossipOptions } from 'hearsay-extras/unstable'
-import type { NetworkOptions, PeerId } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
+import type { NetworkOptions } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 
 /** Options for {@link EndpointCluster}. */

@@ -8,7 +8,7 @@ import {
   topicScoreOptions,
   unsignedPolicy,
 } from 'hearsay-extras/unstable'
-import { type Channel, type Env, type Message, type PeerId, WrappedEnv } from 'hearsay/unstable'
+import { type Channel, type Env, type Message, type PeerId, WrappedEnv } from 'hearsay/core'
 import { quantile } from '../measure.ts'
 import { linkLatency, randomLinks, TOPIC, TopicNet } from './topic-net.ts'
 

@@ -8,7 +8,8 @@ import {
   type Rpc,
   subnets,
 } from 'hearsay-extras/unstable'
-import { type PeerId, RecordingEnv } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
+import { RecordingEnv } from 'hearsay/unstable'
 import type { Experiment, Measurement, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, proportionOf } from '../measure.ts'
 import { TOPIC } from './topic-net.ts'

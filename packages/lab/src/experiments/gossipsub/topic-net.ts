@@ -12,12 +12,11 @@ import {
   type Env,
   type Layer,
   type Message,
-  type NetworkOptions,
   type PeerId,
-  type Simulation,
   type TopicMessageEvent,
   WrappedEnv,
-} from 'hearsay/unstable'
+} from 'hearsay/core'
+import type { NetworkOptions, Simulation } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 
 /** The topic used by all these experiments. */

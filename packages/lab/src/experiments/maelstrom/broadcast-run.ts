@@ -1,5 +1,6 @@
 import { randomFloat, randomInt } from 'hearsay-common'
-import type { Env, Latency, Layer, Simulation } from 'hearsay/unstable'
+import type { Env, Layer } from 'hearsay/core'
+import type { Latency, Simulation } from 'hearsay/unstable'
 import { createSimulation } from '../../layers/layer-cluster.ts'
 import type { PublicationEvent } from '../../protocols/repair/events.ts'
 import { StableLatency } from './stable-latency.ts'

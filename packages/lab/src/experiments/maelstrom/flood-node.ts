@@ -1,4 +1,4 @@
-import type { Env, Message, PeerId } from 'hearsay/unstable'
+import type { Env, Message, PeerId } from 'hearsay/core'
 import type { BroadcastNode } from './broadcast-run.ts'
 
 interface Flood extends Message {

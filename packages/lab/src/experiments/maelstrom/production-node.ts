@@ -1,4 +1,4 @@
-import type { Env, LayerEvent, Message, PeerId } from 'hearsay/unstable'
+import type { Env, LayerEvent, Message, PeerId } from 'hearsay/core'
 import { MaelstromNode, type NodeOptions } from '../../maelstrom/index.ts'
 import type { BroadcastNode } from './broadcast-run.ts'
 

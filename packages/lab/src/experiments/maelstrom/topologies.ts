@@ -1,4 +1,4 @@
-import type { PeerId } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
 
 /** Returns the neighbors of a node in one of the topologies that Maelstrom suggests. */
 export type Topology = (self: number, size: number) => readonly PeerId[]

@@ -1,4 +1,4 @@
-import { type Env, type TimerId, WrappedEnv } from 'hearsay/unstable'
+import { type Env, type TimerId, WrappedEnv } from 'hearsay/core'
 
 /** An environment that suppresses shuffles. Both overlays schedule them with timer kind 0. */
 class NoShuffleEnv extends WrappedEnv {

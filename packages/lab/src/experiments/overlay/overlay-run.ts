@@ -1,14 +1,6 @@
 import { randomInt, shuffle } from 'hearsay-common'
-import type {
-  ConnectionEvent,
-  DeliveredEvent,
-  Dissemination,
-  LayerEvent,
-  LayerFactory,
-  PeerId,
-  PeerSampler,
-  Simulation,
-} from 'hearsay/unstable'
+import type { DeliveredEvent, Dissemination, LayerEvent, PeerId, PeerSampler } from 'hearsay/core'
+import type { ConnectionEvent, LayerFactory, Simulation } from 'hearsay/unstable'
 import { LayerCluster, type MountLayers } from '../../layers/layer-cluster.ts'
 import type { Links } from './graph.ts'
 

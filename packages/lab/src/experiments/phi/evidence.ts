@@ -1,5 +1,5 @@
-import type { AccrualOptions } from 'hearsay'
 import { deriveSeed, randomInt } from 'hearsay-common'
+import type { AccrualOptions } from 'hearsay/unstable'
 import { firstEventTimes } from '../cluster/first-event-times.ts'
 import { SwimCluster } from '../cluster/swim-cluster.ts'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'

@@ -1,10 +1,11 @@
-import type { AccrualOptions, NodeOptions, SwimOptions } from 'hearsay'
+import type { NodeOptions, SwimOptions } from 'hearsay'
 import { deriveSeed } from 'hearsay-common'
+import type { PeerId } from 'hearsay/core'
 import {
+  type AccrualOptions,
   coordinateCodec,
   Coordinates,
   type NetworkOptions,
-  type PeerId,
   SERF_VERSIONS,
   type SerfEvent,
   type Simulation,

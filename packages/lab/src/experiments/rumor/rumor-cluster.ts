@@ -7,15 +7,8 @@ import {
   type RumorMessage,
   type RumorOptions,
 } from 'hearsay-extras/unstable'
-import {
-  type DeliveredEvent,
-  type Env,
-  type Latency,
-  type PeerId,
-  type PeerSampler,
-  type Simulation,
-  UniformSampler,
-} from 'hearsay/unstable'
+import type { DeliveredEvent, Env, PeerId, PeerSampler } from 'hearsay/core'
+import { type Latency, type Simulation, UniformSampler } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { rumorSize } from './rumor-size.ts'
 import { TappedEnv } from './tapped-env.ts'

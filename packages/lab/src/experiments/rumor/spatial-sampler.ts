@@ -1,6 +1,6 @@
 import { exp, ln } from 'hearsay-common'
 import { WeightedSampler } from 'hearsay-extras/unstable'
-import type { Env, PeerId, PeerSampler } from 'hearsay/unstable'
+import type { Env, PeerId, PeerSampler } from 'hearsay/core'
 import type { SamplerFactory } from './rumor-cluster.ts'
 import type { SiteMap } from './two-continents.ts'
 

@@ -1,5 +1,5 @@
 import type { RumorMessage } from 'hearsay-extras/unstable'
-import { type Channel, type Env, type PeerId, WrappedEnv } from 'hearsay/unstable'
+import { type Channel, type Env, type PeerId, WrappedEnv } from 'hearsay/core'
 
 /** Inspects an outgoing rumor message and returns whether to send it. */
 export type Tap = (message: RumorMessage) => boolean

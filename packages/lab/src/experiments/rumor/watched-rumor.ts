@@ -1,5 +1,5 @@
 import type { Rumor, RumorMessage } from 'hearsay-extras/unstable'
-import type { Layer, LayerEvent, PeerId } from 'hearsay/unstable'
+import type { Layer, LayerEvent, PeerId } from 'hearsay/core'
 
 /** Called for every received message. `isAccepted` is false for a call that exceeded the node's limit for the cycle. */
 export type ReceiveListener = (from: PeerId, to: PeerId, message: RumorMessage, isAccepted: boolean) => void

@@ -1,6 +1,5 @@
 import { integerInRange, list, object } from 'hearsay-common'
-import { MAX_PAYLOAD_BYTES } from 'hearsay/internal'
-import { STORE_DEFAULTS } from 'hearsay/unstable'
+import { MAX_PAYLOAD_BYTES, STORE_DEFAULTS } from 'hearsay/unstable'
 import { oneOf, rejectUnknownFields } from './reject-unknown-fields.ts'
 
 /** The fields of every action. Times are in virtual milliseconds. */

@@ -1,7 +1,7 @@
 import { HearsayError, type SwimOptions } from 'hearsay'
 import { formatValue, integerInRange, list, object } from 'hearsay-common'
-import { planNode } from 'hearsay/internal'
 import { accrualOptions, checkSchedule, type Fault, type NetworkOptions, swimOptions } from 'hearsay/unstable'
+import { planNode } from 'hearsay/unstable/node'
 import { createSimulation } from '../../layers/layer-cluster.ts'
 import type { SharedNodeOptions } from '../cluster/node-cluster.ts'
 import { checkActions } from './action.ts'

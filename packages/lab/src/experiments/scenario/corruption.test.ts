@@ -1,5 +1,5 @@
-import type { Simulation } from 'hearsay/unstable'
 import { describe, expect, it } from 'vitest'
+import type { Simulation } from '../../../../hearsay/src/sim/engine/simulation.ts'
 import { readScenario } from './read-scenario.ts'
 import { ScenarioRun } from './scenario-run.ts'
 

@@ -1,8 +1,8 @@
+import type { MembershipEvent } from 'hearsay/core'
 import {
   applySchedule,
   type Fault,
   InvariantError,
-  type MembershipEvent,
   type SimNode,
   type Simulation,
   type TraceMode,

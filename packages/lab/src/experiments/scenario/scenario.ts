@@ -1,5 +1,5 @@
-import type { AccrualOptions, SwimOptions } from 'hearsay'
-import type { FaultSchedule, NetworkOptions } from 'hearsay/unstable'
+import type { SwimOptions } from 'hearsay'
+import type { AccrualOptions, FaultSchedule, NetworkOptions } from 'hearsay/unstable'
 import type { SharedNodeOptions } from '../cluster/node-cluster.ts'
 import type { ScenarioAction } from './action.ts'
 import type { ScenarioProperty } from './property.ts'

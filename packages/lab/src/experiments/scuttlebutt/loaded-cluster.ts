@@ -1,5 +1,5 @@
 import { randomFloat, randomInt } from 'hearsay-common'
-import type { Env, Message, PeerId, PeerSampler } from 'hearsay/unstable'
+import type { Env, Message, PeerId, PeerSampler } from 'hearsay/core'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import type { KeyChangedEvent } from '../../protocols/scuttlebutt/events.ts'
 import type { ScuttlebuttOptions } from '../../protocols/scuttlebutt/options.ts'

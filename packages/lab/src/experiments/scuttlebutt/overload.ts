@@ -1,5 +1,5 @@
 import { randomFloat } from 'hearsay-common'
-import type { Message } from 'hearsay/unstable'
+import type { Message } from 'hearsay/core'
 import type { ScuttlebuttMessage } from '../../protocols/scuttlebutt/messages.ts'
 import type { ScuttlebuttOptions } from '../../protocols/scuttlebutt/options.ts'
 import { yieldToEventLoop } from '../measure.ts'

@@ -1,5 +1,6 @@
 import { deriveSeed, randomInt, Rng } from 'hearsay-common'
-import { type Message, type PeerId, RecordingEnv } from 'hearsay/unstable'
+import type { Message, PeerId } from 'hearsay/core'
+import { RecordingEnv } from 'hearsay/unstable'
 import type { KeyChangedEvent } from '../../protocols/scuttlebutt/events.ts'
 import type { ScuttlebuttMessage } from '../../protocols/scuttlebutt/messages.ts'
 import type { ScuttlebuttOptions } from '../../protocols/scuttlebutt/options.ts'

@@ -1,5 +1,5 @@
 import { utf8Length } from 'hearsay-common'
-import type { Message } from 'hearsay/unstable'
+import type { Message } from 'hearsay/core'
 import type { DeltaGroup, ScuttlebuttMessage } from '../../protocols/scuttlebutt/messages.ts'
 
 /**

@@ -1,5 +1,5 @@
 import type { SwimOptions } from 'hearsay'
-import type { PeerId } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
 import { SwimCluster } from '../cluster/swim-cluster.ts'
 import { type ProtocolVariant, SelfTerminatingProcess } from './self-terminating-process.ts'
 

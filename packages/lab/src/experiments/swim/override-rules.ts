@@ -1,8 +1,8 @@
+import type { PeerId } from 'hearsay/core'
 import {
   type Alive,
   BARE_VERSIONS,
   type Dead,
-  type PeerId,
   RecordingEnv,
   type Suspect,
   Swim,

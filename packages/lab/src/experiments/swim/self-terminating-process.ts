@@ -1,22 +1,24 @@
 import {
-  type Alive,
-  BARE_VERSIONS,
   type Channel,
-  type Dead,
   type Env,
   type Layer,
   type LayerEvent,
   type MembershipEvent,
   type Message,
+  type PeerId,
+  type TimerId,
+  WrappedEnv,
+} from 'hearsay/core'
+import {
+  type Alive,
+  BARE_VERSIONS,
+  type Dead,
   PACKET,
   type Packet,
   packet,
-  type PeerId,
   SWIM_TAGS,
   type SwimMessage,
   TIMER,
-  type TimerId,
-  WrappedEnv,
 } from 'hearsay/unstable'
 import { nodeName } from '../../layers/membership.ts'
 

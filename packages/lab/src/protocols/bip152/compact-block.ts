@@ -1,4 +1,4 @@
-import { WireError } from 'hearsay-common'
+import { WireError } from 'hearsay/core'
 import type { CompactForm, PrefilledItem } from 'hearsay-extras/unstable'
 import { BytesReader, compactSizeBytes, writeCompactSize } from './compact-size.ts'
 

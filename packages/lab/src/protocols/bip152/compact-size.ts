@@ -1,4 +1,4 @@
-import { WireError } from 'hearsay-common'
+import { WireError } from 'hearsay/core'
 
 /** The length of a CompactSize, indexed by its first byte minus 0xfc. */
 const LENGTHS = [1, 3, 5, 9] as const

@@ -1,15 +1,6 @@
 import { randomFloat, randomInt } from 'hearsay-common'
-import {
-  type Contacts,
-  type Env,
-  type Layer,
-  type LayerEvent,
-  type MembershipEvent,
-  type PeerId,
-  type PeerSampler,
-  type RuntimeEvent,
-  View,
-} from 'hearsay/unstable'
+import type { Env, Layer, LayerEvent, MembershipEvent, PeerId, PeerSampler, RuntimeEvent } from 'hearsay/core'
+import { type Contacts, View } from 'hearsay/unstable'
 import { type AgedPeer, CYCLON_TAGS, type CyclonMessage } from './messages.ts'
 import { type CyclonOptions, cyclonOptions } from './options.ts'
 

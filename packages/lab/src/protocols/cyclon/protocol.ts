@@ -1,4 +1,4 @@
-import { list, type NeighborEvent, PEER, type Protocol, record, UINT } from 'hearsay/unstable'
+import { list, type NeighborEvent, PEER, type Protocol, record, UINT } from 'hearsay/core'
 import { CYCLON_TAGS, type CyclonMessage } from './messages.ts'
 
 /** The peers in a shuffle. The limit covers any view size. */

@@ -1,5 +1,5 @@
 import { MessageHistory } from 'hearsay-common'
-import type { DeliveredEvent, Dissemination, Env, Layer, PeerId, PeerSampler } from 'hearsay/unstable'
+import type { DeliveredEvent, Dissemination, Env, Layer, PeerId, PeerSampler } from 'hearsay/core'
 import { EAGER_PUSH_TAGS, type EagerGossip } from './messages.ts'
 import { type EagerPushOptions, eagerPushOptions } from './options.ts'
 

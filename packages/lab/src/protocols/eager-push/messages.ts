@@ -1,4 +1,4 @@
-import type { Message } from 'hearsay/unstable'
+import type { Message } from 'hearsay/core'
 
 /** The tags of the eager push messages. */
 export const EAGER_PUSH_TAGS = {

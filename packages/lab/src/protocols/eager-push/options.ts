@@ -1,5 +1,5 @@
 import { choices, COUNT, DELAY, integers, resolveOptions } from 'hearsay-common'
-import type { Channel } from 'hearsay/unstable'
+import type { Channel } from 'hearsay/core'
 
 /** Options for eager push. The defaults, not from a paper, flood over datagrams. */
 export interface EagerPushOptions {

@@ -1,4 +1,4 @@
-import { BYTES, type DeliveredEvent, type Protocol, record, UINT } from 'hearsay/unstable'
+import { BYTES, type DeliveredEvent, type Protocol, record, UINT } from 'hearsay/core'
 import { EAGER_PUSH_TAGS, type EagerGossip } from './messages.ts'
 
 /** The wire protocol of `EagerPush`. */

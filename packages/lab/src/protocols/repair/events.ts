@@ -1,4 +1,4 @@
-import type { LayerEvent, PeerId } from 'hearsay/unstable'
+import type { LayerEvent, PeerId } from 'hearsay/core'
 import type { Publication } from './publication.ts'
 
 /** Emitted when a publication is received for the first time. */

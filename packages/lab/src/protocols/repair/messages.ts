@@ -1,4 +1,4 @@
-import type { Message } from 'hearsay/unstable'
+import type { Message } from 'hearsay/core'
 
 /** The tags of the broadcast repair messages. */
 export const REPAIR_TAGS = {

@@ -1,4 +1,4 @@
-import { BYTES, FLAG, list, type Protocol, record, UINT } from 'hearsay/unstable'
+import { BYTES, FLAG, list, type Protocol, record, UINT } from 'hearsay/core'
 import type { RepairEvent } from './events.ts'
 import { REPAIR_TAGS, type RepairMessage } from './messages.ts'
 

@@ -1,4 +1,4 @@
-import type { PeerId } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
 import type { LogState } from './messages.ts'
 
 /** An inclusive range of sequence numbers. */

@@ -1,5 +1,6 @@
-import { type PeerId, RecordingEnv } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
 import { expect, it } from 'vitest'
+import { RecordingEnv } from '../../../../hearsay/src/core/recording-env.ts'
 import { REPAIR_TAGS } from './messages.ts'
 import { BroadcastRepair } from './repair.ts'
 

@@ -1,15 +1,15 @@
 import { randomFloat } from 'hearsay-common'
-import {
-  type DeliveredEvent,
-  type Dissemination,
-  type Env,
-  type Layer,
-  type LayerEvent,
-  type NeighborEvent,
-  packetChannel,
-  type PeerId,
-  type PeerSampler,
-} from 'hearsay/unstable'
+import type {
+  DeliveredEvent,
+  Dissemination,
+  Env,
+  Layer,
+  LayerEvent,
+  NeighborEvent,
+  PeerId,
+  PeerSampler,
+} from 'hearsay/core'
+import { packetChannel } from 'hearsay/unstable'
 import type { PublicationEvent, PublicationGapEvent } from './events.ts'
 import { LowWaterMark } from './low-water-mark.ts'
 import {

@@ -1,4 +1,4 @@
-import type { LayerEvent, PeerId } from 'hearsay/unstable'
+import type { LayerEvent, PeerId } from 'hearsay/core'
 
 /** Emitted when a key of any participant, including this node, has a new value. Intermediate values may be skipped. */
 export interface KeyChangedEvent extends LayerEvent {

@@ -1,4 +1,4 @@
-import type { Message, PeerId } from 'hearsay/unstable'
+import type { Message, PeerId } from 'hearsay/core'
 
 /** The tags of the Scuttlebutt messages. */
 export const SCUTTLEBUTT_TAGS = {

@@ -1,5 +1,5 @@
 import { randomInt, shuffle } from 'hearsay-common'
-import type { PeerId } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
 import { type DeltaGroup, type DigestEntry, SCUTTLEBUTT_TAGS, type ScuttlebuttDeltas, type Update } from './messages.ts'
 import type { DeltaOrdering } from './options.ts'
 import type { ParticipantMap } from './participant-map.ts'

@@ -1,5 +1,5 @@
 import { utf8Length } from 'hearsay-common'
-import type { PeerId } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
 import { isInstanceId } from './instance-id.ts'
 import type { DeltaGroup, DigestEntry, Update } from './messages.ts'
 import type { ScuttlebuttOptions } from './options.ts'

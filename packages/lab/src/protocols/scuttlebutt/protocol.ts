@@ -1,4 +1,4 @@
-import { BYTES, FLOAT, list, PEER, type Protocol, record, TEXT, UINT } from 'hearsay/unstable'
+import { BYTES, FLOAT, list, PEER, type Protocol, record, TEXT, UINT } from 'hearsay/core'
 import type { ScuttlebuttEvent } from './events.ts'
 import { SCUTTLEBUTT_TAGS, type ScuttlebuttMessage } from './messages.ts'
 

@@ -1,5 +1,5 @@
 import { randomFloat } from 'hearsay-common'
-import type { Env, Layer, LayerEvent, MembershipEvent, PeerId, PeerSampler } from 'hearsay/unstable'
+import type { Env, Layer, LayerEvent, MembershipEvent, PeerId, PeerSampler } from 'hearsay/core'
 import type { ScuttlebuttEvent } from './events.ts'
 import { ScuttlebuttFlowControl } from './flow-control.ts'
 import { isInstanceId, nextInstanceId, instanceId, MAX_GENERATION } from './instance-id.ts'

@@ -1,4 +1,4 @@
-import { FLAG, type NeighborEvent, type Protocol, record } from 'hearsay/unstable'
+import { FLAG, type NeighborEvent, type Protocol, record } from 'hearsay/core'
 import { STAR_TAGS, type StarMessage } from './messages.ts'
 
 /** The wire protocol of `Star`. */

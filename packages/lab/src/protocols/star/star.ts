@@ -1,5 +1,5 @@
 import { shuffle } from 'hearsay-common'
-import type { Env, Layer, LayerEvent, NeighborEvent, PeerId, PeerSampler } from 'hearsay/unstable'
+import type { Env, Layer, LayerEvent, NeighborEvent, PeerId, PeerSampler } from 'hearsay/core'
 import { STAR_TAGS, type StarMessage } from './messages.ts'
 import { type StarOptions, starOptions } from './options.ts'
 

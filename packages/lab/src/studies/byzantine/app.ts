@@ -1,5 +1,5 @@
 import type { HearsayNode } from 'hearsay'
-import type { Plugin, Signatures, Statement } from 'hearsay/plugins'
+import type { Plugin, Signatures, Statement } from 'hearsay/plugin-api'
 
 /** A payment. Each payer numbers its own, so two different payments with one number are a double spend. */
 export interface Payment {

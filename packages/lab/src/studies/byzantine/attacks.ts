@@ -1,4 +1,5 @@
-import { evidence, type Plugin, type PluginContext } from 'hearsay/plugins'
+import type { Plugin, PluginContext } from 'hearsay/plugin-api'
+import { evidence } from 'hearsay/plugins'
 import type { Payment, Payments } from './app.ts'
 
 /** The zones of the scenario. Half of the members subscribe to each. */

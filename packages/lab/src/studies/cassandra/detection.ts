@@ -1,6 +1,7 @@
 import { CassandraPhiAccrual } from 'hearsay'
 import { ENDPOINT_PROTOCOL, ENDPOINT_TAGS, EndpointGossip, type EndpointValueEvent } from 'hearsay-extras/unstable'
-import type { NetworkOptions, PeerId, Simulation } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
+import type { NetworkOptions, Simulation } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { createDetector } from './app.ts'
 

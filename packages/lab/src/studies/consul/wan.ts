@@ -1,4 +1,4 @@
-import type { BaseNode } from 'hearsay/plugins'
+import type { BaseNode } from 'hearsay/plugin-api'
 import type { StudyContext, StudyNetwork } from '../study.ts'
 import { type DiscoveryNode, expose, lanOptions, LoadBalancer, wanOptions } from './app.ts'
 import { Observations } from './observe.ts'

@@ -1,6 +1,6 @@
 import { relay } from 'hearsay-extras'
 import { ANNOUNCE_PROTOCOL, AnnounceRelay } from 'hearsay-extras/unstable'
-import type { DeliveredEvent, PeerId } from 'hearsay/unstable'
+import type { DeliveredEvent, PeerId } from 'hearsay/core'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { staticSampler } from '../../layers/random-graph.ts'
 import { memoizedSha256 } from '../../layers/sha256.ts'

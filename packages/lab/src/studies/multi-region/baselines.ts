@@ -1,5 +1,6 @@
 import type { HearsayNode } from 'hearsay'
-import { defineProtocol, type PeerId, type Plugin, record, TEXT } from 'hearsay/plugins'
+import { defineProtocol, type PeerId, record, TEXT } from 'hearsay/core'
+import type { Plugin } from 'hearsay/plugin-api'
 import type { Random } from '../study.ts'
 import type { Product, ProductOptions, Products } from './app.ts'
 

@@ -1,5 +1,5 @@
 import { Rumor, RUMOR_PROTOCOL, WeightedSampler } from 'hearsay-extras/unstable'
-import type { PeerId } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import type { Random, Study, StudyContext, StudyNetwork, StudyResult } from '../study.ts'
 import {

@@ -1,4 +1,5 @@
-import { type MembershipEvent, pushPullIntervalMs, type Simulation, SWIM_TAGS, swimOptions } from 'hearsay/unstable'
+import type { MembershipEvent } from 'hearsay/core'
+import { pushPullIntervalMs, type Simulation, SWIM_TAGS, swimOptions } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { preformedNodes } from '../../layers/preformed-node.ts'
 import type { Settings } from './settings.ts'

@@ -1,5 +1,6 @@
 import type { SwimOptions } from 'hearsay'
-import { type PeerId, swimOptions } from 'hearsay/unstable'
+import type { PeerId } from 'hearsay/core'
+import { swimOptions } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { type MembershipLayers, mountMembership } from '../../layers/membership.ts'
 import type { SeedJoinOptions } from '../../protocols/seed-joiner.ts'

@@ -1,5 +1,6 @@
 import { randomFloat } from 'hearsay-common'
-import type { MembershipEvent, Simulation } from 'hearsay/unstable'
+import type { MembershipEvent } from 'hearsay/core'
+import type { Simulation } from 'hearsay/unstable'
 import { nodeName } from '../../layers/membership.ts'
 import { formCluster, msBetween } from './cluster.ts'
 import { CLUSTER_PARAMETERS, type ClusterParameter, clusterOptions } from './shared-parameters.ts'

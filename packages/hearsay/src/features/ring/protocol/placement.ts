@@ -32,7 +32,12 @@ export function candidate(
   return { name, zone, weight, claims, seedLow: seed[0] as number, seedHigh: seed[1] as number }
 }
 
-/** Returns the shard of a key. */
+/**
+ * Returns the shard of a key.
+ *
+ * @example
+ * shardOf('carts/7') < LIMITS.shards // true
+ */
 export function shardOf(key: string): number {
   return avalanche(hashText(key)) >>> (32 - SHARD_BITS)
 }

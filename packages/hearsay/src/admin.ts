@@ -1,0 +1,233 @@
+/**
+ * For programs that operate a cluster, as `hearsay-agent` does: validating a configuration, a node's files, diagnostic
+ * queries, and copies of the catalog. Applications do not need it.
+ */
+import { randomInt } from 'node:crypto'
+import { NODE_FILES } from 'hearsay-common/node'
+import { MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './features/catalog/protocol/protocol.ts'
+import { MAX_REPORTED, OPINION, REPORT, SURVEY, VIEW } from './features/diagnostics/responders.ts'
+import { GROUPS } from './features/diagnostics/view-digest.ts'
+import { readKeyHistory, readKeyringFile, writeKeyringFile } from './features/keys/keyring-file.ts'
+import { PARTITION_DEFAULTS } from './features/partition/protocol/options.ts'
+import { REPUTATION_DEFAULTS } from './features/reputation/protocol/options.ts'
+import { SHARD_COUNT } from './features/ring/protocol/placement.ts'
+import type { BackupResult } from './features/store/backup-api.ts'
+import { writeBackupFile } from './features/store/backup-file.ts'
+import { BackupDecoder } from './features/store/backup-format.ts'
+import { STORE_DEFAULTS } from './features/store/protocol/replica/options.ts'
+import { hasValue } from './features/store/protocol/replica/record.ts'
+import type { OpenStoreOptions } from './features/store/store-api.ts'
+import { validateStoreOptions } from './features/store/validate-options.ts'
+import { MAX_PAYLOAD_BYTES } from './features/topics/protocol/messages.ts'
+import { RETENTION_DEFAULTS } from './features/topics/protocol/options.ts'
+import { DELIVERIES, ORDERS, OVERFLOW_POLICIES } from './features/topics/topic-api.ts'
+import { MAX_TOPIC_REPORTS, TOPICS_METHOD } from './features/topics/topic-report.ts'
+import { ACCRUAL_DEFAULTS } from './membership/detection/phi/evidence/options.ts'
+import { SERF_DEFAULTS } from './membership/serf/options.ts'
+import { DEFAULT_LEAVE_TIMEOUT_MS } from './node/leave.ts'
+import type { AnyPlugin } from './node/plugin.ts'
+import { DIALECTS } from './node/settings.ts'
+import { checkIdentity } from './platform/identity.ts'
+import { checkNodeOptions, type NodeOptions, TRANSPORTS } from './platform/options.ts'
+import { LmdbStorage } from './platform/storage/lmdb-storage.ts'
+import { STORM_DEFAULTS } from './transport/storm-api.ts'
+
+export type { DurationStats } from 'hearsay-common'
+export { catalogHooks } from './features/catalog/catalog.ts'
+export { decodeRecord, encodeRecord } from './features/catalog/entries.ts'
+export { withSerfHealth } from './features/catalog/listing.ts'
+export { toNode, toService } from './features/catalog/records.ts'
+export { selectInstances } from './features/catalog/select.ts'
+export { CatalogTable } from './features/catalog/table.ts'
+export type { SeedState } from './features/diagnostics/diagnosis.ts'
+export type { HistoryEntry, MemberHistory, PhiCurve, ProbeFailure } from './features/diagnostics/history-api.ts'
+export { viewRequest } from './features/diagnostics/responders.ts'
+export { differingGroups, isRunning } from './features/diagnostics/view-digest.ts'
+export type { KeyChange, KeyReport, RetiringKeys, RotationStep } from './features/keys/key-api.ts'
+export type { BrokenLink } from './features/partition/partition-api.ts'
+export type { ReputationReport } from './features/reputation/api.ts'
+export { describeRings, type RingDescription, type RingParticipant } from './features/ring/describe.ts'
+export { shardOf } from './features/ring/protocol/placement.ts'
+export { compileExpression } from './features/serf/re2.ts'
+export { assertWithinStepLimit } from './features/serf/tag-expression.ts'
+export type {
+  BackupProgress,
+  BackupReader,
+  BackupResult,
+  KeySelection,
+  RestoreChange,
+  RestoreOptions,
+  RestoreResult,
+} from './features/store/backup-api.ts'
+export type { KeyDifference, LastWrite } from './features/store/protocol/replica/comparison.ts'
+export type { ComparisonInfo, StoreDifference } from './features/store/store-api.ts'
+export type { BroadcastStats } from './features/topics/topic-api.ts'
+export type { TopicReport } from './features/topics/topic-report.ts'
+export type { MessageArrival } from './features/topics/tracing.ts'
+export { distance } from './membership/coordinates/coordinate.ts'
+export { type IdentityContents, inspectIdentity } from './platform/identity.ts'
+export { checkFolder } from './platform/storage/check-folder.ts'
+export { parseKey } from './transport/keyring.ts'
+export type { MessageTotals } from './transport/message-counts.ts'
+export type { StormSource } from './transport/storm-api.ts'
+
+/** The default settings of each feature. SWIM's are in `PROFILES`. */
+export const DEFAULTS: {
+  readonly accrual: typeof ACCRUAL_DEFAULTS
+  readonly leaveTimeoutMs: number
+  readonly partition: typeof PARTITION_DEFAULTS
+  readonly reputation: typeof REPUTATION_DEFAULTS
+  readonly retention: typeof RETENTION_DEFAULTS
+  readonly serf: typeof SERF_DEFAULTS
+  readonly store: typeof STORE_DEFAULTS
+  readonly storm: typeof STORM_DEFAULTS
+} = {
+  accrual: ACCRUAL_DEFAULTS,
+  leaveTimeoutMs: DEFAULT_LEAVE_TIMEOUT_MS,
+  partition: PARTITION_DEFAULTS,
+  reputation: REPUTATION_DEFAULTS,
+  retention: RETENTION_DEFAULTS,
+  serf: SERF_DEFAULTS,
+  store: STORE_DEFAULTS,
+  storm: STORM_DEFAULTS,
+}
+
+/** The allowed values of the options that are a choice. */
+export const CHOICES: {
+  readonly dialect: typeof DIALECTS
+  readonly transport: typeof TRANSPORTS
+  readonly delivery: typeof DELIVERIES
+  readonly order: typeof ORDERS
+  readonly overflow: typeof OVERFLOW_POLICIES
+} = { dialect: DIALECTS, transport: TRANSPORTS, delivery: DELIVERIES, order: ORDERS, overflow: OVERFLOW_POLICIES }
+
+/** The sizes that no option changes. */
+export const LIMITS: {
+  /** The payload of a message on a topic. */
+  readonly messageBytes: number
+  /** One service or node in the catalog. */
+  readonly catalogEntryBytes: number
+  /** All entries of one member in the catalog. */
+  readonly catalogBytes: number
+  /** The shards of a ring. */
+  readonly shards: number
+} = {
+  messageBytes: MAX_PAYLOAD_BYTES,
+  catalogEntryBytes: MAX_ENTRY_BYTES,
+  catalogBytes: MAX_STATE_BYTES,
+  shards: SHARD_COUNT,
+}
+
+/** The diagnostic queries (`node.diagnosis.ask()`) and request methods that every node answers, with JSON. */
+export const DIAGNOSTICS: {
+  /** The query for a node's status, and a digest of its member list in `viewGroups` parts. */
+  readonly survey: typeof SURVEY
+  /** The query for a page of a node's member list. The payload comes from {@link viewRequest}. */
+  readonly view: typeof VIEW
+  readonly viewGroups: number
+  /** The query for a node's history of the member that the payload names. */
+  readonly opinion: typeof OPINION
+  /** The method for a node's last probes of up to `maxMembers` members. The payload is a JSON array of their names. */
+  readonly members: string
+  readonly maxMembers: number
+  /** The method for up to `maxTopics` {@link TopicReport}s. The payload is the name of a topic, or empty for all. */
+  readonly topics: string
+  readonly maxTopics: number
+} = {
+  survey: SURVEY,
+  view: VIEW,
+  viewGroups: GROUPS,
+  opinion: OPINION,
+  members: REPORT,
+  maxMembers: MAX_REPORTED,
+  topics: TOPICS_METHOD,
+  maxTopics: MAX_TOPIC_REPORTS,
+}
+
+/**
+ * Validates the options of a node, and of the stores that it will open, without binding a port.
+ *
+ * @throws {HearsayError} As `createNode()` and `node.store()` would.
+ * @example
+ * checkConfiguration({ name: 'web-1' }, { inventory: { periodMs: 500 } })
+ */
+export function checkConfiguration(
+  options: NodeOptions<readonly AnyPlugin[]>,
+  stores: Readonly<Record<string, OpenStoreOptions>> = {},
+): void {
+  checkIdentity(checkNodeOptions(options).plan.settings)
+  for (const [name, store] of Object.entries(stores)) validateStoreOptions(name, store, options.partition)
+}
+
+/**
+ * Reads a node's keyring file, which has the format of Serf's.
+ *
+ * @returns The keys, primary key first, and the SHA-256 hashes of those that were retired, in hexadecimal. Both are
+ *   empty if the file does not exist.
+ * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_FILE`.
+ * @example
+ * const { keys } = readKeyring('keyring.json')
+ */
+export function readKeyring(path: string): { keys: readonly Uint8Array[]; retired: readonly string[] } {
+  return { keys: readKeyringFile(NODE_FILES, path) ?? [], retired: readKeyHistory(NODE_FILES, path).retired }
+}
+
+/**
+ * Replaces the keys in the keyring file of a node that is not running, atomically.
+ *
+ * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+ * @example
+ * await writeKeyring('keyring.json', [key])
+ */
+export function writeKeyring(path: string, keys: readonly Uint8Array[]): Promise<void> {
+  return writeKeyringFile({ files: NODE_FILES, port: 0 }, path, keys)
+}
+
+/**
+ * Creates a folder and locks it, as a durable store does. The lock works across containers, and ends with the process.
+ *
+ * @throws {HearsayError} `ERR_BUSY` if the folder is locked, or `ERR_MISSING_DEPENDENCY` without the package `lmdb`.
+ * @example
+ * const lock = await lockFolder('lock')
+ * await lock.close()
+ */
+export function lockFolder(folder: string): Promise<{ close(): Promise<void> }> {
+  return LmdbStorage.open(folder, { onFailure() {} })
+}
+
+/**
+ * Saves the backup of a store from a stream. It is verified as it arrives, so only a complete one gets the file's name.
+ *
+ * @param options - Only with `force` does a backup without keys replace one that has keys. `onProgress` gets a share
+ *   from 0 to 1.
+ * @throws {HearsayError} `ERR_CORRUPT`, `ERR_EMPTY_BACKUP`, `ERR_DISK_FULL` or `ERR_FILE`.
+ * @example
+ * const chunks: Uint8Array[] = []
+ * await store.backup({ write: async (chunk) => void chunks.push(chunk.slice()) })
+ * await saveBackup('stock.backup', chunks)
+ */
+export function saveBackup(
+  path: string,
+  source: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  { force, onProgress }: { readonly force?: boolean | undefined; readonly onProgress?: (done: number) => void } = {},
+): Promise<BackupResult & { store: string }> {
+  const chunks = (async function* () {
+    yield* source
+  })()
+  return writeBackupFile(NODE_FILES, { path, id: randomInt(2 ** 32), force }, async (write) => {
+    const counts = { keys: 0, tombstones: 0, bytes: 0 }
+    const decoder = new BackupDecoder(async () => {
+      const next = await chunks.next()
+      if (next.done === true) return undefined
+      counts.bytes += next.value.length
+      await write(next.value)
+      return next.value
+    }, `the backup for ${path}`)
+    const { store, expectedRecords } = await decoder.header()
+    for (let page = await decoder.page(); page !== undefined; page = await decoder.page()) {
+      for (const record of page) counts[hasValue(record) ? 'keys' : 'tombstones']++
+      onProgress?.((counts.keys + counts.tombstones) / Math.max(1, expectedRecords))
+    }
+    return { store, ...counts }
+  }).finally(() => chunks.return(undefined))
+}
