@@ -39,6 +39,7 @@ const QUICK = [
   'test/verify/simulation/{whole-node,*vectors}.ts',
   'test/docs/{readme,settings,metrics}.test.ts',
   'test/compatibility/wire.test.ts',
+  'test/features/handles.test.ts',
   'test/e2e/cache.test.ts',
 ]
 
