@@ -643,7 +643,7 @@ describe('codecs', () => {
       a.topic('t', { codec: { encode: () => 1 as never, decode: () => 1 } }).publish(1),
     ]
     for (const attempt of attempts) await expect(attempt).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
-    expect(() => a.topic('t', { codec: 'xml' as 'json' })).toThrow('codec must be one of bytes, text, json')
+    expect(() => a.topic('t', { codec: 'xml' as 'json' })).toThrow('codec is "xml", but must be one of bytes, text, json')
     expect(() => a.topic('room-😀'.slice(0, 6))).toThrow('surrogate')
     expect(() => bytes.messages({ limit: 0 })).toThrow('limit is 0')
     expect(await bytes.publish('good')).toMatchObject({ sequence: 1 })

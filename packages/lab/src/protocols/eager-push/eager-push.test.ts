@@ -75,7 +75,7 @@ describe('EagerPush', () => {
 
   it('validates its options and names the invalid one', () => {
     expect(() => eagerPushOptions({ fanout: 0 })).toThrow('eagerPush.fanout is 0')
-    expect(() => eagerPushOptions({ channel: 'pigeon' as never })).toThrow('eagerPush.channel is pigeon')
+    expect(() => eagerPushOptions({ channel: 'pigeon' as never })).toThrow('eagerPush.channel is "pigeon"')
     expect(eagerPushOptions()).toEqual({
       fanout: 1000,
       channel: 'datagram',

@@ -247,7 +247,7 @@ describe('the stream channel', () => {
     const [layer, env] = node(2, { channel: 'stream' })
     layer.broadcast(PAYLOAD)
     expect(env.takeSent().map(({ channel }) => channel)).toEqual(['stream', 'stream'])
-    expect(() => plumtreeOptions({ channel: 'pigeon' as never })).toThrow('plumtree.channel is pigeon')
+    expect(() => plumtreeOptions({ channel: 'pigeon' as never })).toThrow('plumtree.channel is "pigeon"')
   })
 })
 
