@@ -2,6 +2,7 @@ import { EventEmitter } from 'events'
 import { HearsayError } from 'hearsay-common'
 import { clock, endpointState, gossipsub, mailbox, relay, rumor } from 'hearsay-extras'
 import { beforeAll, describe, expect, it } from 'vitest'
+import { Handle } from '../plugin-api/handle.ts'
 import {
   BoundedCounter,
   DdSketch,
@@ -268,6 +269,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
         options({ signal: SIGNAL, onProgress: CALLBACK }),
       ],
       acceptPayloads: [required(CALLBACK)],
+      ready: [ABORTABLE],
       fetch: [
         name(shared.id),
         required(text('/copy', '')),
@@ -621,6 +623,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
 const OTHER_METHODS = new Set(
   `constructor close flush members stats protocols findings aggregates stores seeds values keys entries scores silences
   notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose unconfirmed knownReplicas
+  release readyCheck onListener closedError
   handOver stop updateWeight onClaim onProgress flush owner review beforeWrite topic topics broadcast trace
   acquireOrBorrow onLease describeWait onHandoffProgress revoke revocations proofs publicKeys sendTestMessage`.split(
     /\s+/,
@@ -637,6 +640,7 @@ async function call(handle: object, method: string, args: readonly unknown[]): P
 
 function methodsOf(handle: object | null): string[] {
   if (handle === null || handle === Object.prototype || handle === EventEmitter.prototype) return []
+  if (handle === Handle.prototype) return [] // test/features/handles.test.ts covers these
   const own = Object.entries(Object.getOwnPropertyDescriptors(handle)).filter(
     ([, { value }]) => typeof value === 'function',
   )

@@ -1,4 +1,4 @@
-import { badOption, encodeUtf8, HearsayError } from 'hearsay-common'
+import { badOption, encodeUtf8, HearsayError, type Rules, SIGNAL } from 'hearsay-common'
 import type { HostCrypto } from '../../host/host.ts'
 import { signAsOperator } from '../../node/identity.ts'
 import type { PluginContext } from '../../node/plugin.ts'
@@ -14,8 +14,12 @@ export const DEFAULT_KEEP_MS = 259_200_000
 export const GRANT_MS = 600_000
 /** Distinguishes a key's fingerprint from the key itself. */
 export const FINGERPRINT: RegExp = /^[\da-f]{8}$/
-/** The JavaScript types of {@link KeyChangeOptions}. */
-export const CHANGE_OPTION_RULES = { signal: ['object'], operatorKey: ['string'], authorization: ['string'] } as const
+/** The rules for {@link KeyChangeOptions}. */
+export const CHANGE_OPTION_RULES: Rules<KeyChangeOptions> = {
+  signal: SIGNAL,
+  operatorKey: 'string',
+  authorization: 'string',
+}
 const PURPOSE = 'key change'
 
 /**

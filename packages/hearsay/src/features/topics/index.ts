@@ -134,6 +134,7 @@ export function topics(
     name: 'topics',
     setup(context) {
       const registry = new TopicRegistry(context, retention)
+      const { tracing } = registry
       const broadcasts = registry.open<Uint8Array>(BROADCAST_TOPIC, {})
       broadcasts.on('message', (message) => context.emit({ type: 'broadcast', message }))
       broadcasts.on('gap', (gap) => context.emit({ type: 'broadcast-gap', gap }))
@@ -150,7 +151,7 @@ export function topics(
       return {
         topic: topic as TopicsApi['topic'],
         broadcast: (payload, publishOptions) => broadcasts.publish(payload, publishOptions),
-        trace: (id, traceOptions = {}) => registry.tracing.trace(id, traceOptions),
+        trace: (id, traceOptions = {}) => tracing.trace(id, traceOptions),
         sendTestMessage: () => registry.sendTestMessage(),
       }
     },
