@@ -18,7 +18,7 @@ const MAX_CANDIDATES = 64
  * A node that loses its hub switches to the highest-ranked node that responds, as in the bully algorithm
  * (Garcia-Molina, "Elections in a Distributed Computing System", IEEE Trans. Computers C-31(1), 1982). No agreement is
  * required: with two hubs the overlay is a deeper tree, or two trees. A hub always outranks its leaves, so there are no
- * cycles. See README.md in `sampling` for deviations.
+ * cycles. See `../README.md` for deviations.
  */
 export class Star implements Layer<StarMessage>, PeerSampler {
   readonly #env: Env<StarMessage>

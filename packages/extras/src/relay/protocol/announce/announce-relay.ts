@@ -51,7 +51,7 @@ export interface AnnounceCounters {
 
 /**
  * Announce-request relay, like Bitcoin's inv, getdata and tx: messages are announced to neighbors, which request the
- * ones they lack. A node receives each payload over one link and its announcement over almost all. See `../README.md`
+ * ones they lack. A node receives each payload over one link and its announcement over almost all. See the relay README
  * for deviations.
  *
  * @example

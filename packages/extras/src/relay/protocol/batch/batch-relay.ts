@@ -60,7 +60,7 @@ interface RetainedBatch {
 /**
  * Relays batches of items that most nodes already have, as Bitcoin relays blocks (Corallo, BIP152, "Compact Block
  * Relay", 2016). Items are sent as short ids. The receiver reconstructs the batch from its pool and requests the rest.
- * The pool is filled by the {@link DeliveredEvent}s of a lower layer. See `../README.md` for deviations.
+ * The pool is filled by the {@link DeliveredEvent}s of a lower layer. See the relay README for deviations.
  *
  * @example
  * const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()

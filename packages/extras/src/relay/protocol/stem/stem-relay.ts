@@ -48,7 +48,7 @@ export interface StemCounters {
  * Hides the origin of messages (Dandelion++; BIP156). A message first takes a random single path, the stem, and is then
  * broadcast normally, the fluff. Every node on the stem fluffs the message itself if it does not see it broadcast in
  * time, so a node that drops messages only delays them. Wraps the broadcast layer and delivers each message once,
- * however often it is fluffed. See `../README.md` for deviations.
+ * however often it is fluffed. See the relay README for deviations.
  *
  * @example
  * const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()

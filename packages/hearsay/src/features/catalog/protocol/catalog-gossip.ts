@@ -59,7 +59,7 @@ interface Replica {
 
 /**
  * Replicates each member's entries to all others. A change is pushed once by every node that receives it, and checksums
- * find what the pushes missed. See the README in this folder.
+ * find what the pushes missed. See the feature's README.
  */
 export class CatalogGossip implements Layer<CatalogMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']

@@ -19,7 +19,7 @@ const MIN_PAUSE_MS = 1000
 
 /**
  * Topics that are routed by interest. A subscriber gets each message that is published after it has subscribed once and
- * in order, or a gap. The README in this folder describes the protocol.
+ * in order, or a gap. The feature's README describes the protocol.
  *
  * @example
  * // Every node already has this layer, from the pubsub plugin.

@@ -31,7 +31,7 @@ export interface HyParViewViews {
  * Broadcast", DSN 2007, sections 4.1–4.4).
  *
  * Each node has a small symmetric active view of neighbors, which carries broadcasts and detects failures through its
- * connections. A larger passive view of backup peers is refreshed by random walks. See README.md in `sampling` for
+ * connections. A larger passive view of backup peers is refreshed by random walks. See README.md for
  * deviations from the paper.
  *
  * @example

@@ -37,7 +37,7 @@ export interface PlumtreeCounters {
  *
  * Payloads travel over the links of a spanning tree and announcements over all other links. A link that delivers a
  * duplicate is pruned from the tree. A link that announces a message the tree failed to deliver is grafted onto it. See
- * `../README.md` for deviations from the paper.
+ * README.md for deviations from the paper.
  *
  * @example
  * const stack = new Stack(env)
