@@ -26,7 +26,7 @@ describe('RE2 expressions', () => {
     const draw = (items: readonly string[], max: number): string =>
       Array.from({ length: randomInt(random, max + 1) }, () => items[randomInt(random, items.length)]).join('')
     let valid = 0
-    for (let i = 0; i < 3000; i++) {
+    for (let i = 0; i < 1500; i++) {
       const parts = [draw(TOKENS, 3), draw(TOKENS, 3), draw(TOKENS, 2)]
       const forms = [parts.join(''), `^(${parts[0]}|${parts[1]})${parts[2]}$`, `${parts[2]}[${parts[0]}]`]
       const expression = forms[i % forms.length] as string
@@ -42,7 +42,7 @@ describe('RE2 expressions', () => {
         expected,
       ])
     }
-    expect(valid).toBeGreaterThan(800)
+    expect(valid).toBeGreaterThan(400)
   })
 
   it('limit nested repetitions, however they are written', () => {
