@@ -8,7 +8,11 @@ import {
 } from '../../packages/hearsay/src/testing/index.ts'
 
 /** The optional plugins that hold data. */
-export const DATA_PLUGINS = [crdt(), store(), payloads()] as const
+export const DATA_PLUGINS: readonly [ReturnType<typeof crdt>, ReturnType<typeof store>, ReturnType<typeof payloads>] = [
+  crdt(),
+  store(),
+  payloads(),
+]
 
 /** A node with {@link DATA_PLUGINS}, and the plugins `P`. */
 export type DataNode<P extends readonly AnyPlugin[] = []> = P extends readonly []

@@ -1,9 +1,16 @@
 import { tmpdir } from 'node:os'
-import { type Codec, HearsayError, type OpenStoreOptions, type ReplicatedStore, type StoreInfo } from 'hearsay'
+import {
+  type Codec,
+  HearsayError,
+  type HearsayNode,
+  type OpenStoreOptions,
+  type ReplicatedStore,
+  type StoreInfo,
+} from 'hearsay'
 import { nearest } from 'hearsay-common'
 import { resolveCodec } from 'hearsay/plugin-api'
+import type { StoreApi } from 'hearsay/plugins'
 import { RequestError } from './http/request-error.ts'
-import type { AgentNode } from './options.ts'
 import {
   hasLastingFolder,
   labelStoreFolder,
@@ -44,7 +51,7 @@ interface Slot {
  * store can find its peers, so a request opens any name. That store is provisional until it has a record.
  */
 export class AgentStores {
-  readonly #node: AgentNode
+  readonly #node: HearsayNode & StoreApi
   readonly #dataDir: string | undefined
   readonly #settings: ReadonlyMap<string, AgentStoreOptions>
   readonly #opened = new Map<string, Slot>()
@@ -52,7 +59,11 @@ export class AgentStores {
   readonly #synced = new WeakSet<ReplicatedStore>()
 
   /** @param dataDir - The directory for persistent stores, or undefined to keep them in memory. */
-  constructor(node: AgentNode, dataDir: string | undefined, stores: Readonly<Record<string, AgentStoreOptions>>) {
+  constructor(
+    node: HearsayNode & StoreApi,
+    dataDir: string | undefined,
+    stores: Readonly<Record<string, AgentStoreOptions>>,
+  ) {
     this.#node = node
     this.#dataDir = dataDir
     this.#settings = new Map(Object.entries(stores))

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto'
 import { sampleItems } from 'hearsay-common'
 import type { Plugin, PluginContext } from 'hearsay/plugin-api'
-import { rpc } from 'hearsay/plugins'
-import type { AgentNode } from './options.ts'
+import { rpc, type StoreApi } from 'hearsay/plugins'
+import type { HearsayNode } from 'hearsay'
 
 const METHOD = 'hearsay.agent.open-store'
 const TAKE_METHOD = 'hearsay.agent.take-store'
@@ -87,7 +87,7 @@ export class StoreInvitations {
 
   /** Returns the members that are known to have the store open. */
   peers(store: string): readonly string[] {
-    return (this.#node as AgentNode).stores().find(({ name }) => name === store)?.peers ?? []
+    return (this.#node as HearsayNode & StoreApi).stores().find(({ name }) => name === store)?.peers ?? []
   }
 
   #send(store: string, members: readonly string[]): Promise<boolean> {

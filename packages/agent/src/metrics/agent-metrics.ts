@@ -1,4 +1,5 @@
-import type { HearsayNode } from 'hearsay'
+import { type HearsayNode } from 'hearsay'
+import type { CatalogApi, StoreApi } from 'hearsay/plugins'
 import type { DnsStats } from '../dns/dns-server.ts'
 import type { AdjustableLogger } from '../log/log-level.ts'
 import { VERSION } from '../version.ts'
@@ -9,7 +10,6 @@ import { observeFamilies, type OpenTelemetryMeter } from './open-telemetry.ts'
 import type { SnapshotRegistry } from './registry.ts'
 import { RequestTimer } from './request-times.ts'
 import { StateChanges } from './state-changes.ts'
-import type { AgentNode } from '../options.ts'
 
 /** Additional metric naming schemes that the agent can export. */
 export const COMPATIBLE_METRICS = ['memberlist_client'] as const
@@ -28,7 +28,7 @@ export class AgentMetrics {
   readonly requests: RequestTimer = new RequestTimer()
   httpsExpiresAt: () => number | undefined = () => undefined
   wan: HearsayNode | undefined
-  readonly #node: AgentNode
+  readonly #node: HearsayNode & CatalogApi & StoreApi
   readonly #dns: DnsStats
   readonly #compat: readonly CompatibleMetrics[]
   readonly #logger: Partial<AdjustableLogger> | undefined
@@ -37,7 +37,7 @@ export class AgentMetrics {
   #registry: Promise<SnapshotRegistry> | undefined
 
   constructor(
-    node: AgentNode,
+    node: HearsayNode & CatalogApi & StoreApi,
     dns: DnsStats,
     compat: readonly CompatibleMetrics[] = [],
     logger?: Partial<AdjustableLogger>,

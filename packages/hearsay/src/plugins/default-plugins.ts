@@ -13,6 +13,7 @@ import { snapshot, type SnapshotOptions } from '../features/snapshot/index.ts'
 import { topics, type RetentionOptions } from '../features/topics/index.ts'
 import type { BaseNodeOptions } from '../node/api.ts'
 import { type AnyPlugin, type Plugin } from '../node/plugin.ts'
+import { rendezvous } from '../replication/rendezvous/index.ts'
 
 /** The options of `createNode()` that configure the default plugins. */
 export interface DefaultPluginOptions
@@ -75,6 +76,7 @@ export function defaultPlugins(options: DefaultPluginOptions & BaseNodeOptions):
     partition(options.partition),
     topics(broadcasts),
     aggregate(options.aggregation),
+    rendezvous(), // every member is a tracker, also for the features that it does not have
     reputation(options.reputation),
     rpc(),
     evidence(),

@@ -61,7 +61,9 @@ describe('a node without an optional plugin', () => {
       Object.keys(inputs).filter((file) => inputs[file]?.bytesInOutput),
     )
     expect(bundled.filter((file) => file.includes('features/topics/'))).not.toEqual([])
-    const heavy = bundled.filter((file) => /features\/(?:store|crdt|payloads)\/|replication\/|re2js/.test(file))
+    const heavy = bundled.filter((file) =>
+      /features\/(?:store|crdt|payloads)\/|replication\/overlay\/|re2js/.test(file),
+    )
     // the host's storage builds on these two
     expect(heavy.map((file) => file.replace(/.*\//, '')).sort()).toEqual(['record-block.ts', 'storage.ts'])
   })
