@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { createConnectedCluster } from '../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../test/support/virtual-cluster.ts'
 import { decodeUtf8 } from './utf8.ts'
 import { virtualNetwork } from '../../hearsay/src/testing/index.ts'
 import type { HearsayNode } from '../../hearsay/src/plugins/plan-node.ts'
@@ -17,7 +17,7 @@ async function receivedPayloads(
   scenario: (a: HearsayNode, b: HearsayNode, onMessage: OnMessage) => unknown,
 ): Promise<string[]> {
   const net = virtualNetwork()
-  const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
+  const [a, b] = (await createJoinedCluster(net, 2)) as [HearsayNode, HearsayNode]
   const received: Uint8Array[] = []
   await net.settle(Promise.resolve(scenario(a, b, ({ payload }) => received.push(payload))))
   await net.advance(5000)

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { HearsayNode } from 'hearsay'
 import { DIAGNOSTICS } from 'hearsay/admin'
-import { createConnectedCluster } from '../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../test/support/virtual-cluster.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../../hearsay/src/testing/index.ts'
 import { type MemberMatrix, sampleCluster, toMatrix, toProbeGraph } from './cluster-sample.ts'
 
@@ -19,7 +19,7 @@ function draw({ rows }: MemberMatrix): string[] {
 describe('a sample of the cluster', () => {
   it('has the round-trip times and the recent probes that each member recorded', async () => {
     const net = virtualNetwork({ latency: { kind: 'uniform', minMs: 10, maxMs: 11 } })
-    const nodes = (await createConnectedCluster(net, 4)) as Nodes
+    const nodes = (await createJoinedCluster(net, 4)) as Nodes
     await net.advance(30_000)
     const sample = await net.settle(sampleCluster(nodes[0]))
     const { rows } = toMatrix(nodes[0], sample)
@@ -34,7 +34,7 @@ describe('a sample of the cluster', () => {
 
   it('shows a partition as a block, first with silent members and then with failed ones', async () => {
     const net = virtualNetwork()
-    const nodes = (await createConnectedCluster(net, 5)) as Nodes
+    const nodes = (await createJoinedCluster(net, 5)) as Nodes
     const far = nodes.filter((_, i) => i % 2 === 1)
     const near = nodes.filter((node) => !far.includes(node))
     await net.advance(10_000)
@@ -55,7 +55,7 @@ describe('a sample of the cluster', () => {
 
   it('asks at most 32 members, among them this node and the only failed one', async () => {
     const net = virtualNetwork()
-    const nodes = (await createConnectedCluster(net, 40)) as Nodes
+    const nodes = (await createJoinedCluster(net, 40)) as Nodes
     const observer = nodes[39] as HearsayNode
     await net.settle(nodes[2].close())
     await net.until(() => observer.member('n2')?.status === 'failed')
@@ -66,7 +66,7 @@ describe('a sample of the cluster', () => {
 
   it('does not delay the leave of a member that can no longer reach the observer', async () => {
     const net = virtualNetwork()
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as Nodes
+    const [a, b, c] = (await createJoinedCluster(net, 3)) as Nodes
     await net.settle(sampleCluster(a))
     net.partition([a], [b, c])
     expect(await net.settle(b.leave({ timeoutMs: 2000 }))).toMatchObject({ unconfirmed: [] })
@@ -74,7 +74,7 @@ describe('a sample of the cluster', () => {
 
   it('is not disturbed by malformed or oversized requests', async () => {
     const net = virtualNetwork()
-    const [a] = (await createConnectedCluster(net, 2)) as Nodes
+    const [a] = (await createJoinedCluster(net, 2)) as Nodes
     const ask = (payload: string) => net.settle(a.request('n1', DIAGNOSTICS.members, payload))
     for (const payload of ['', '{}', 'null']) await expect(ask(payload)).rejects.toThrow(/./)
     const response = await ask(JSON.stringify(Array.from({ length: 1000 }, () => 'n0')))

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { DecodeError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { CrdtReplica } from '../../features/crdt/protocol/types/replica.ts'
 import { HybridClock } from '../../replication/clocks/hybrid-clock.ts'
 import { YjsDocument } from './yjs-document.ts'
@@ -65,7 +65,7 @@ describe('YjsDocument', () => {
 
   it('merges concurrent edits from both sides of a partition', async () => {
     const net = dataNetwork({ seed: 5, loss: 0.05 })
-    const nodes = await createConnectedCluster(net, 4)
+    const nodes = await createJoinedCluster(net, 4)
     const notes = nodes.map((node) => node.crdt('notes', YjsDocument))
     const texts = notes.map(({ value }) => value.doc.getText('page'))
     texts[0]?.insert(0, 'hello world')

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import type { HearsayNode } from '../../index.ts'
 import type { Aggregate } from './protocol/aggregates.ts'
 import { virtualNetwork } from '../../testing/index.ts'
@@ -14,7 +14,7 @@ function received(nodes: readonly HearsayNode[]): number {
 describe('Gauge', () => {
   it('reports the aggregate and node count to every node, including nodes without a value', async () => {
     const net = virtualNetwork({ seed: 3, loss: 0.1 })
-    const nodes = await createConnectedCluster(net, 8)
+    const nodes = await createJoinedCluster(net, 8)
     for (const [i, node] of nodes.slice(0, 6).entries()) node.aggregate('load').set(i)
     await net.advance(EPOCH_MS)
     for (const node of nodes) {
@@ -29,7 +29,7 @@ describe('Gauge', () => {
 
   it('stays exact if a member pauses for a few seconds early in a round', async () => {
     const net = virtualNetwork({ seed: 1 })
-    const nodes = await createConnectedCluster(net, 4)
+    const nodes = await createJoinedCluster(net, 4)
     const gauges = nodes.map((node) => node.aggregate('load'))
     for (const [i, gauge] of gauges.entries()) gauge.set(10 ** i)
     await net.until(() => gauges[0]?.latest !== undefined, EPOCH_MS, 10)
@@ -40,7 +40,7 @@ describe('Gauge', () => {
 
   it('calls its source every epoch, and ends its iterators on close', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
+    const [a, b] = (await createJoinedCluster(net, 2)) as [HearsayNode, HearsayNode]
     const abort = new AbortController()
     const load = a.aggregate('load', { signal: abort.signal })
     let value = 0
@@ -62,7 +62,7 @@ describe('Gauge', () => {
 
   it('sends no traffic before the first gauge opens or after the last one closes', async () => {
     const net = virtualNetwork()
-    const nodes = await createConnectedCluster(net, 3)
+    const nodes = await createJoinedCluster(net, 3)
     await net.advance(100_000)
     const perMinute = async (): Promise<number> => {
       const before = received(nodes)

@@ -1,6 +1,6 @@
 import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { YjsDocument } from '../../adapters/yjs/index.ts'
 import { crc32 } from '../../codec/index.ts'
 import type { StorageWrite } from '../../core/record-storage.ts'
@@ -33,7 +33,7 @@ function survives<S extends CrdtState<S>, Api>(
 ): readonly [string, () => Promise<void>] {
   const test = async (): Promise<void> => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const [own, other] = await net.settle(Promise.all([a.crdt('x', type, DURABLE), b.crdt('x', type, DURABLE)]))
     const empty = read(own.value)
     update(own.value)
@@ -165,7 +165,7 @@ describe('a durable CRDT', () => {
 
   it('neither reuses update numbers nor spends rights twice after an old copy has been restored', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const open = (node: DataNode) =>
       net.settle(
         Promise.all([
@@ -198,7 +198,7 @@ describe('a durable CRDT', () => {
 
   it('confirms a handover only when the state is on its disk', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const kept = await net.settle(b.crdt('x', GCounter, DURABLE))
     const warnings: NodeWarning[] = []
     b.on('warning', (warning) => warnings.push(warning))

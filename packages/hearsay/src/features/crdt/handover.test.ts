@@ -1,6 +1,6 @@
 import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it, vi } from 'vitest'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import type { ReplicaContext } from './protocol/types/crdt.ts'
 import { GCounter } from './protocol/types/g-counter.ts'
@@ -96,7 +96,7 @@ describe('the handover of a CRDT', () => {
 
   it.each([1, 2, 3])('loses nothing when all nodes are replaced without a pause, %d at a time', async (step) => {
     const net = dataNetwork({ seed: step })
-    let nodes = await createConnectedCluster(net, 3)
+    let nodes = await createJoinedCluster(net, 3)
     let added = 0
     const write = (node: DataNode): void => node.crdt('names', OrSet).value.add(added++)
     for (const node of nodes) write(node)
@@ -117,7 +117,7 @@ describe('the handover of a CRDT', () => {
 
   it('does not count the confirmation of a peer that is leaving too', async () => {
     const net = dataNetwork()
-    const nodes = await createConnectedCluster(net, 3)
+    const nodes = await createJoinedCluster(net, 3)
     for (const node of nodes) node.crdt('likes', GCounter).value.add(1)
     await net.advance(5000)
     const results = await net.settle(Promise.all(nodes.map((node) => node.leave())))
@@ -127,7 +127,7 @@ describe('the handover of a CRDT', () => {
 
   it('refuses updates from its start, and reports a peer that does not confirm in time', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const [own] = [a.crdt('likes', GCounter), b.crdt('likes', GCounter), a.crdt('empty', GCounter)]
     await net.advance(1000)
     net.drop('tcp')
@@ -141,7 +141,7 @@ describe('the handover of a CRDT', () => {
 
   it('waits for a member that opens the value a little later', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     a.crdt('likes', GCounter).value.add(7)
     const leaving = a.leave()
     await net.advance(4000)
@@ -152,7 +152,7 @@ describe('the handover of a CRDT', () => {
 
   it('happens when the last handle closes, even for a delta that is too large to broadcast', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const [own, other] = [a.crdt('map', LwwMap), b.crdt('map', LwwMap)]
     own.value.set('large', 'x'.repeat(200_000))
     expect(await net.settle(own.close())).toEqual({ unconfirmed: [] })
@@ -165,7 +165,7 @@ describe('the handover of a CRDT', () => {
 
   it('lets a type finish its own protocol, with a peer or with a replica that reopens the value', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const [first, other] = [a.crdt('baton', Baton), b.crdt('baton', Baton)]
     first.value.set('holder', first.replica)
     const closing = first.close()
@@ -180,7 +180,7 @@ describe('the handover of a CRDT', () => {
 
   it('reports a durable value that only in-memory peers have taken over', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     a.on('warning', () => {})
     const inMemory = b.crdt('likes', GCounter)
     ;(await net.settle(a.crdt('likes', GCounter, { durable: 'likes' }))).value.add(7)
@@ -193,7 +193,7 @@ describe('the handover of a CRDT', () => {
     'waits for a %s durable peer, although an in-memory peer has confirmed',
     async (fault) => {
       const net = dataNetwork()
-      const [a, b, c] = (await createConnectedCluster(net, 3)) as Trio
+      const [a, b, c] = (await createJoinedCluster(net, 3)) as Trio
       a.on('warning', () => {})
       b.crdt('likes', GCounter)
       const own = await net.settle(a.crdt('likes', GCounter, { durable: 'likes' }))
@@ -211,7 +211,7 @@ describe('the handover of a CRDT', () => {
 
   it('finds a peer in a cluster that is too large to ask every member', async () => {
     const net = dataNetwork()
-    const nodes = await createConnectedCluster(net, 36)
+    const nodes = await createJoinedCluster(net, 36)
     const kept = (nodes[20] as DataNode).crdt('likes', GCounter)
     const job = await net.createNode({ name: 'job', join: 'n0' })
     job.crdt('likes', GCounter).value.add(1)
@@ -223,7 +223,7 @@ describe('the handover of a CRDT', () => {
 describe('ready()', () => {
   it('waits for an older node, although another newcomer responds first', async () => {
     const net = dataNetwork()
-    const [old, b, c] = (await createConnectedCluster(net, 3)) as Trio
+    const [old, b, c] = (await createJoinedCluster(net, 3)) as Trio
     old.crdt('likes', GCounter).value.add(5)
     await net.advance(5000)
     net.addLatency(200, [old], [b, c])
@@ -245,7 +245,7 @@ describe('ready()', () => {
 
   it.each(['freezes', 'crashes'])('rejects if the only peer with the value %s during the first sync', async (fault) => {
     const net = dataNetwork({ bandwidth: { bytesPerSecond: 50_000 } })
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as Trio
+    const [a, b, c] = (await createJoinedCluster(net, 3)) as Trio
     a.crdt('set', OrSet).value.add(new Uint8Array(100_000))
     await net.advance(5000)
     net.addLatency(100, [a], [b, c])
@@ -269,7 +269,7 @@ describe('ready()', () => {
 
   it('rejects if the only peer cannot be reached, and resolves once it can', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     a.crdt('likes', GCounter).value.add(5)
     await net.advance(5000)
     const restore = net.drop('tcp')

@@ -1,6 +1,6 @@
 import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it, vi } from 'vitest'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { YjsDocument } from '../../adapters/yjs/index.ts'
 import { DotStore } from './protocol/types/dot-store.ts'
 import { LwwMap } from './protocol/types/lww-map.ts'
@@ -196,7 +196,7 @@ describe('a wrong clock', () => {
 
   it.each(DAYS)('affects only the key that was written while it was off by %d days', async (days) => {
     const net = dataNetwork()
-    const nodes = await createConnectedCluster(net, 3)
+    const nodes = await createJoinedCluster(net, 3)
     const [a, b] = nodes as Pair
     for (const node of nodes) net.jumpClock(node, Date.UTC(2026, 0))
     const warnings: NodeWarning[] = []

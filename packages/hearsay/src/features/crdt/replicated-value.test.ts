@@ -1,6 +1,6 @@
 import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { BoundedCounter } from './protocol/types/bounded-counter.ts'
 import { GCounter } from './protocol/types/g-counter.ts'
 import { LwwRegister } from './protocol/types/lww-register.ts'
@@ -12,7 +12,7 @@ type Pair = [DataNode, DataNode]
 describe('ReplicatedValue', () => {
   it('converges on all nodes and syncs to a late joiner', async () => {
     const net = dataNetwork({ seed: 3, loss: 0.1 })
-    const nodes = await createConnectedCluster(net, 5)
+    const nodes = await createJoinedCluster(net, 5)
     const counters = nodes.map((node) => node.crdt('likes', GCounter))
     for (const [i, { value }] of counters.entries()) value.add(i + 1)
     expect(await net.until(() => counters.every(({ value }) => value.value === 15))).toBeLessThan(5000)
@@ -37,7 +37,7 @@ describe('ReplicatedValue', () => {
 
   it('never oversells a bounded counter during a partition', async () => {
     const net = dataNetwork({ seed: 4 })
-    const nodes = await createConnectedCluster(net, 4)
+    const nodes = await createJoinedCluster(net, 4)
     const stocks = nodes.map((node) => node.crdt('stock', BoundedCounter))
     stocks[0]?.value.add(100)
     for (const { replica } of stocks.slice(1)) expect(stocks[0]?.value.transfer(replica, 25).granted).toBe(true)
@@ -55,7 +55,7 @@ describe('ReplicatedValue', () => {
 
   it('reports local and remote changes, coalesced for slow consumers', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const [own, other] = [a.crdt('names', OrSet), b.crdt('names', OrSet)]
     const seen: number[] = []
     own.on('change', (names) => seen.push(names.values().length))
@@ -75,7 +75,7 @@ describe('ReplicatedValue', () => {
 
   it('shares one replica between handles and releases it with the last', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const abort = new AbortController()
     const [first, second] = [a.crdt('x', GCounter), a.crdt('x', GCounter, { signal: abort.signal })]
     first.value.add(1)
@@ -101,7 +101,7 @@ describe('ReplicatedValue', () => {
 
   it('has a finding on both nodes for as long as their types differ', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     a.crdt('x', GCounter)
     const wrong = b.crdt('x', OrSet)
     await net.advance(300_000)
@@ -129,7 +129,7 @@ describe('ReplicatedValue', () => {
 
   it('rejects invalid arguments, warns about a type mismatch, and closes with its node', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const value = a.crdt('x', GCounter)
     expect(() => a.crdt('x', OrSet)).toThrow('already open as g-counter, not or-set')
     expect(() => a.crdt('', OrSet)).toThrow('is 0 bytes')

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { SlowStorage } from '../../../../../test/support/slow-storage.ts'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import type { ReplicatedStore } from '../../index.ts'
 import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
@@ -10,7 +10,7 @@ interface Replica {
 }
 
 async function startReplicas(net: DataNetwork, count: number): Promise<Replica[]> {
-  const nodes = await createConnectedCluster(net, count)
+  const nodes = await createJoinedCluster(net, count)
   const replicas = await Promise.all(nodes.map(async (node) => ({ node, store: await node.store('s') })))
   await net.settle(Promise.all(replicas.map(({ store }) => store.ready())))
   return replicas
@@ -67,7 +67,7 @@ describe('a store on a leaving node', () => {
 
   it('prefers a durable peer for its durable records', async () => {
     const net = dataNetwork()
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as [DataNode, DataNode, DataNode]
+    const [a, b, c] = (await createJoinedCluster(net, 3)) as [DataNode, DataNode, DataNode]
     const quiet = { fanout: 0, periodMs: 86_400_000 }
     const durable = { ...quiet, durable: '/s' }
     const stores = [await a.store('s', durable), await b.store('s', quiet), await c.store('s', durable)]
@@ -80,7 +80,7 @@ describe('a store on a leaving node', () => {
 
   it('is reported if it is durable and only in-memory replicas remain', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as [DataNode, DataNode]
+    const [a, b] = (await createJoinedCluster(net, 2)) as [DataNode, DataNode]
     const [durable, inMemory] = [await a.store('s', { durable: '/s' }), await b.store('s')]
     await durable.set('key', 'value')
     const message = expect.stringContaining('only in-memory replicas') as string

@@ -2,7 +2,7 @@ import { runInNewContext } from 'node:vm'
 import type { NodeWarning } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { SlowStorage } from '../../../../../test/support/slow-storage.ts'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { GCounter } from '../../index.ts'
 import { writeChecksum } from './protocol/replica/checksum.ts'
 import { MemoryStorage } from './protocol/replica/storage.ts'
@@ -23,7 +23,7 @@ function everywhere(stores: readonly ReplicatedStore[], key: string): (string | 
 describe('ReplicatedStore', () => {
   it('converges on all nodes and syncs to a late joiner', async () => {
     const net = dataNetwork({ seed: 3, loss: 0.05 })
-    const nodes = await createConnectedCluster(net, 5)
+    const nodes = await createJoinedCluster(net, 5)
     const stores = await openAll(nodes)
     await Promise.all(stores.map((store, i) => store.set(`key-${i}`, `value ${i}`)))
     expect(await net.until(() => new Set(stores.map(({ digest }) => digest)).size === 1)).toBeLessThan(10_000)
@@ -38,7 +38,7 @@ describe('ReplicatedStore', () => {
 
   it('replicates only to nodes that have the same store open', async () => {
     const net = dataNetwork()
-    const nodes = await createConnectedCluster(net, 4)
+    const nodes = await createJoinedCluster(net, 4)
     const [a, b, c, d] = nodes as [DataNode, DataNode, DataNode, DataNode]
     const [one, two, other] = await Promise.all([a.store('x'), b.store('x'), c.store('y')])
     await one.set('key', 'of x')
@@ -65,7 +65,7 @@ describe('ReplicatedStore', () => {
 
   it('replicates values much larger than a packet, and large batches', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const one = await a.store('x')
     const large = new Uint8Array(1_000_000).fill(7)
     await one.set('large', large)
@@ -79,7 +79,7 @@ describe('ReplicatedStore', () => {
 
   it('syncs a large backlog over a slow link with little overhead', { timeout: 60_000 }, async () => {
     const net = dataNetwork({ latency: { kind: 'uniform', minMs: 200, maxMs: 210 } })
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const one = await a.store('x')
     await one.batch(Array.from({ length: 8000 }, (_, i) => ({ key: `key-${i}`, value: `${i}`.padEnd(200) })))
     const two = await b.store('x')
@@ -92,7 +92,7 @@ describe('ReplicatedStore', () => {
 
   it('reports changes from now or from a version, coalesced per key', async () => {
     const net = dataNetwork()
-    const [one, two] = (await openAll(await createConnectedCluster(net, 2))) as [ReplicatedStore, ReplicatedStore]
+    const [one, two] = (await openAll(await createJoinedCluster(net, 2))) as [ReplicatedStore, ReplicatedStore]
     await one.set('a/1', 'old')
     const watch = one.watch('a/')
     const next = watch.next()
@@ -117,7 +117,7 @@ describe('ReplicatedStore', () => {
 
   it('waits until the write is durable on the requested number of replicas', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const disk = new SlowStorage()
     const [one] = [await a.store('x'), await b.store('x', { durable: disk })]
     const done: string[] = []
@@ -143,7 +143,7 @@ describe('ReplicatedStore', () => {
 
   it('acknowledges and replicates a write only after it is durable', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const disk = new SlowStorage()
     const [one, two] = [await a.store('x', { durable: disk }), await b.store('x')]
     let isDurable = false
@@ -200,7 +200,7 @@ describe('ReplicatedStore', () => {
 
   it('keeps concurrent values under the policy "all" until a write replaces them', async () => {
     const net = dataNetwork()
-    const nodes = (await createConnectedCluster(net, 2)) as Pair
+    const nodes = (await createJoinedCluster(net, 2)) as Pair
     const [one, two] = (await openAll(nodes, { conflicts: { 'carts/': 'all' } })) as [ReplicatedStore, ReplicatedStore]
     const heal = net.partition([nodes[0]], [nodes[1]])
     await Promise.all([one.set('carts/7', 'tea'), two.set('carts/7', 'milk')])
@@ -217,7 +217,7 @@ describe('ReplicatedStore', () => {
 
 /** Returns two replicas that sync only on an explicit `compare`. */
 async function quietPair(net: DataNetwork): Promise<readonly [Pair, ReplicatedStore, ReplicatedStore]> {
-  const nodes = (await createConnectedCluster(net, 2)) as Pair
+  const nodes = (await createJoinedCluster(net, 2)) as Pair
   const [one, two] = (await openAll(nodes, { periodMs: 86_400_000, fanout: 0 })) as [ReplicatedStore, ReplicatedStore]
   await net.settle(Promise.all([one.ready(), two.ready()]))
   await net.advance(5000)
@@ -253,7 +253,7 @@ describe('ReplicatedStore.compare', () => {
 
   it('rejects if the member is unknown or does not respond', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const store = await a.store('x')
     for (const member of ['unknown', 'n0'])
       await expect(store.compare(member)).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
@@ -360,7 +360,7 @@ describe('store errors', () => {
 
   it('rejects operations after the signal aborts or the node leaves', async () => {
     const net = dataNetwork()
-    const [node] = (await createConnectedCluster(net, 2)) as Pair
+    const [node] = (await createJoinedCluster(net, 2)) as Pair
     const abort = new AbortController()
     const [one, two] = [await node.store('x', { signal: abort.signal }), await node.store('y')]
     const waiting = expect(one.ready()).rejects.toMatchObject({ code: 'ERR_CLOSED' })
@@ -374,7 +374,7 @@ describe('store errors', () => {
 
   it('emits a warning with the store, key and peer of a rejected record', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const warnings: NodeWarning[] = []
     b.on('warning', (warning) => warning.code === 'ERR_STORE_REJECTED' && warnings.push(warning))
     const [one] = await Promise.all([a.store('x'), b.store('x', { maxKeys: 1 })])
@@ -387,7 +387,7 @@ describe('store errors', () => {
   // regression: different conflicts settings never converged and gave no warning
   it('converges despite different settings, and reports them until they are equal', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const warnings: NodeWarning[] = []
     a.on('warning', (warning) => warnings.push(warning))
     const [one, two] = [await a.store('x', { conflicts: { '': 'all' } }), await b.store('x', { maxValueBytes: 3 })]
@@ -434,7 +434,7 @@ describe('store errors', () => {
 describe('a store with a codec', () => {
   it('reads, watches and merges typed values', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const union = (carts: readonly string[][]): string[] => carts.flat().sort()
     const open = (node: DataNode) => node.store<string[]>('carts', { codec: 'json', conflicts: { '': union } })
     const [one, two] = [await open(a), await open(b)]
@@ -455,7 +455,7 @@ describe('a store with a codec', () => {
 
   it('reports a value that it cannot decode, and keeps the others readable', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const codes: string[] = []
     b.on('warning', ({ code }) => codes.push(code))
     const [text, json] = [await a.store('x', { codec: 'text' }), await b.store('x', { codec: 'json' })]
@@ -468,7 +468,7 @@ describe('a store with a codec', () => {
 
   it('skips a key of which a merge function would get a value that it cannot decode', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const text = await a.store('x', { codec: 'text', conflicts: { '': 'all' } })
     const json = await b.store<number>('x', { codec: 'json', conflicts: { '': (values) => Math.max(...values) } })
     await Promise.all([text.set('a', '{'), json.set('a', 1), text.set('b', '2')])

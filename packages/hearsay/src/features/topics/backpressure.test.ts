@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { createNode, type HearsayNode, type Topic } from '../../index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 
@@ -14,7 +14,7 @@ async function publishAll(topic: Topic, count: number, progress = { sent: 0 }, s
 describe('publish() on a congested connection', () => {
   it('delivers every awaited message, even while the connection is being dialed', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     await net.advance(120_000) // idle connections are closed
     let received = 0
     b.topic('t').on('message', () => received++)
@@ -24,7 +24,7 @@ describe('publish() on a congested connection', () => {
 
   it('neither blocks nor delays another topic', async () => {
     const net = virtualNetwork({ latency: { kind: 'uniform', minMs: 20, maxMs: 21 } })
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     const received: string[] = []
     for (const name of ['busy', 'quiet']) b.topic(name).on('message', () => received.push(name))
     const progress = { sent: 0 }
@@ -40,7 +40,7 @@ describe('publish() on a congested connection', () => {
 
   it('stops waiting when the signal aborts', async () => {
     const net = virtualNetwork({ latency: { kind: 'uniform', minMs: 20, maxMs: 21 } })
-    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createJoinedCluster(net, 2)) as Pair
     b.topic('t').on('message', () => {})
     const abort = new AbortController()
     const burst = publishAll(a.topic('t'), 1000, { sent: 0 }, abort.signal)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { GCounter } from '../../index.ts'
 import { MAX_PAYLOAD_BYTES } from './protocol/messages.ts'
 import type { TopicGap, TopicMessage } from './topic-api.ts'
@@ -12,7 +12,7 @@ function text(message: TopicMessage): string {
 describe('node.broadcast', () => {
   it('reaches every node once, including the publisher', async () => {
     const net = dataNetwork({ seed: 2, loss: 0.1 })
-    const nodes = await createConnectedCluster(net, 12)
+    const nodes = await createJoinedCluster(net, 12)
     const received: string[] = []
     for (const node of nodes)
       node.on('broadcast', (message) => received.push(`${node.name} ${message.from} ${text(message)}`))
@@ -24,7 +24,7 @@ describe('node.broadcast', () => {
 
   it('rejects a payload that is neither text nor bytes, like every other way to send, and keeps working', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as [DataNode, DataNode]
+    const [a, b] = (await createJoinedCluster(net, 2)) as [DataNode, DataNode]
     const invalid = { id: 1 } as unknown as string
     const error = { code: 'ERR_BAD_OPTION', message: expect.stringContaining('JSON.stringify') as string }
     await expect(a.broadcast(invalid)).rejects.toMatchObject(error)
@@ -39,7 +39,7 @@ describe('node.broadcast', () => {
 
   it('appears in the event stream with its id', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as [DataNode, DataNode]
+    const [a, b] = (await createJoinedCluster(net, 2)) as [DataNode, DataNode]
     const events = b.events({ types: ['broadcast'] })
     const { id } = await net.settle(a.broadcast(Uint8Array.of(1, 2)))
     const { value } = await net.settle(events.next())
@@ -92,7 +92,7 @@ describe('node.broadcast', () => {
 describe('Topic', () => {
   it('delivers in per-publisher order despite packet loss and a partition', async () => {
     const net = dataNetwork({ seed: 4, loss: 0.2 })
-    const nodes = await createConnectedCluster(net, 8)
+    const nodes = await createJoinedCluster(net, 8)
     const received = nodes.map((node) => {
       const texts: string[] = []
       node.topic('orders').on('message', (message) => texts.push(`${message.from} ${text(message)}`))
@@ -118,7 +118,7 @@ describe('Topic', () => {
 
   it('ends its iterators when the topic closes, the signal aborts or the node closes', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as [DataNode, DataNode]
+    const [a, b] = (await createJoinedCluster(net, 2)) as [DataNode, DataNode]
     const texts: string[] = []
     const topic = b.topic('t')
     const reading = (async () => {
@@ -177,7 +177,7 @@ describe('Topic', () => {
 
   it('does not retain, recover or wait for best-effort messages', async () => {
     const net = dataNetwork()
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as [DataNode, DataNode, DataNode]
+    const [a, b, c] = (await createJoinedCluster(net, 3)) as [DataNode, DataNode, DataNode]
     const received = [a, b, c].map((node) => {
       const lines: string[] = []
       const topic = node.topic('prices', { order: 'causal' })
@@ -209,7 +209,7 @@ describe('Topic', () => {
 
   it('reports gaps to a slow subscriber and omits own messages with includeOwn: false', async () => {
     const net = dataNetwork()
-    const [a, b] = (await createConnectedCluster(net, 2)) as [DataNode, DataNode]
+    const [a, b] = (await createJoinedCluster(net, 2)) as [DataNode, DataNode]
     const gaps: TopicGap[] = []
     const slow = b.topic('t', { limit: 2, includeOwn: false })
     slow.on('gap', (gap) => gaps.push(gap))
@@ -224,7 +224,7 @@ describe('Topic', () => {
 
   it('does not give up on a cause because the subscriber was paused while it waited', async () => {
     const net = dataNetwork()
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as [DataNode, DataNode, DataNode]
+    const [a, b, c] = (await createJoinedCluster(net, 3)) as [DataNode, DataNode, DataNode]
     const [questions, answers, reader] = [a, b, c].map((node) => node.topic('chat', { order: 'causal' }))
     const seen: string[] = []
     answers?.on('message', (message) => text(message) === 'question' && void answers.publish('answer'))
@@ -244,7 +244,7 @@ describe('Topic', () => {
 
   it('delivers a reply after its cause on every node in causal order', async () => {
     const net = dataNetwork({ seed: 9, latency: { kind: 'uniform', minMs: 1, maxMs: 200 } })
-    const nodes = await createConnectedCluster(net, 6)
+    const nodes = await createJoinedCluster(net, 6)
     const received = nodes.map((node) => {
       const texts: string[] = []
       const topic = node.topic('chat', { order: 'causal' })

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import type { HearsayNode } from '../../index.ts'
 import type { Topic } from './topic.ts'
@@ -40,7 +40,7 @@ function gapsOf(topic: Topic): TopicGap[] {
 describe('a slow subscriber with overflow: block', () => {
   it('loses no messages and blocks only the publishers of its topic', async () => {
     const net = virtualNetwork({ seed: 3, latency: { kind: 'uniform', minMs: 1, maxMs: 20 } })
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as NodeTriple
+    const [a, b, c] = (await createJoinedCluster(net, 3)) as NodeTriple
     const topic = b.topic('orders', { overflow: 'block', limit: 20 })
     const gaps = gapsOf(topic)
     const subscriber = topic.messages()
@@ -73,7 +73,7 @@ describe('a slow subscriber with overflow: block', () => {
 
   it('drops messages after the block timeout until it has caught up', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await createConnectedCluster(net, 3)) as NodeTriple
+    const [a, b] = (await createJoinedCluster(net, 3)) as NodeTriple
     const topic = b.topic('t', { overflow: 'block', limit: 10, blockTimeoutMs: 5000 })
     const gaps = gapsOf(topic)
     const subscriber = topic.messages()
@@ -97,7 +97,7 @@ describe('a slow subscriber with overflow: block', () => {
 
   it('releases publishers when it ends or its node fails', async () => {
     const net = virtualNetwork()
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as NodeTriple
+    const [a, b, c] = (await createJoinedCluster(net, 3)) as NodeTriple
     const subscriber = b.topic('t', { overflow: 'block', limit: 1 }).messages()
     c.topic('t', { overflow: 'block', limit: 1 }).messages()
     const sent = await publish(net, a.topic('t'), 50)

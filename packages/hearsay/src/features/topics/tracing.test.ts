@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import type { HearsayNode } from '../../index.ts'
 import type { MessageTrace } from './tracing.ts'
@@ -8,7 +8,7 @@ type NodeTriple = [HearsayNode, HearsayNode, HearsayNode]
 
 /** Creates three nodes that subscribe to the traced topic. */
 async function subscribers(net: VirtualNetwork): Promise<NodeTriple> {
-  const nodes = await createConnectedCluster(net, 3)
+  const nodes = await createJoinedCluster(net, 3)
   for (const node of nodes) node.topic('orders').on('message', () => {})
   return nodes as NodeTriple
 }
@@ -27,7 +27,7 @@ function trace(net: VirtualNetwork, node: HearsayNode, id: string): Promise<Mess
 describe('node.trace', () => {
   it('reports the arrival time, hop count and forwarder for each member, within the stated error', async () => {
     const net = virtualNetwork({ seed: 5, latency: { kind: 'uniform', minMs: 1, maxMs: 30 } })
-    const nodes = await createConnectedCluster(net, 30)
+    const nodes = await createJoinedCluster(net, 30)
     const receivedAt = new Map<string, number>()
     for (const node of nodes) node.topic('orders').on('message', ({ at }) => receivedAt.set(node.name, at))
     await net.settle((nodes[7] as HearsayNode).topic('orders').ready())
@@ -127,7 +127,7 @@ describe('node.trace', () => {
 describe('node.sendTestMessage', () => {
   it('reaches every member without a subscription, and is invisible to broadcast listeners', async () => {
     const net = virtualNetwork()
-    const nodes = await createConnectedCluster(net, 30)
+    const nodes = await createJoinedCluster(net, 30)
     const sender = nodes[4] as HearsayNode
     const seen: unknown[] = []
     for (const node of nodes) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { logOf } from '../../../../../test/support/topic-log.ts'
-import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import type { HearsayNode, TopicMessage, TopicOptions, Verdict } from '../../index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 
@@ -12,7 +12,7 @@ const quarantinedBy = (node: HearsayNode): string[] => node.reputation.list().qu
 
 async function cluster(): Promise<[VirtualNetwork, HearsayNode, HearsayNode, HearsayNode]> {
   const net = virtualNetwork({ seed: 1 })
-  return [net, ...((await createConnectedCluster(net, 3)) as [HearsayNode, HearsayNode, HearsayNode])]
+  return [net, ...((await createJoinedCluster(net, 3)) as [HearsayNode, HearsayNode, HearsayNode])]
 }
 
 function publish(
@@ -181,7 +181,7 @@ describe('blame', () => {
 
   it.each([false, true])('falls on the publisher and never on a relay (strict: %s)', async (strict) => {
     const net = virtualNetwork({ seed: 2, strict })
-    const [publisher, ...subscribers] = (await createConnectedCluster(net, 28)) as [HearsayNode, ...HearsayNode[]]
+    const [publisher, ...subscribers] = (await createJoinedCluster(net, 28)) as [HearsayNode, ...HearsayNode[]]
     const relayed = new Set<HearsayNode>()
     for (const node of subscribers) {
       const validate = ({ hops }: TopicMessage): Verdict => (hops === 2 && relayed.add(node), 'reject')
