@@ -689,7 +689,7 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   #start(existing: VirtualMachine | undefined, all: AnyNodeOptions): Promise<HearsayNode> {
     const { disk, clockOffsetMs, ...given } = all
     const options = { ...given, name: given.name ?? `node-${this.#namesUsed + 1}` }
-    const plan = this.#plan({ ...all, name: options.name, plugins: this.#withSharedPlugins(all.plugins) })
+    const plan = this.#plan({ ...all, name: options.name })
     assertNotAborted(options.signal)
     const source = options.sourceAddress === undefined ? undefined : this.#world.parseSource(options.sourceAddress)
     const offsetMs = finite(clockOffsetMs ?? existing?.clockOffsetMs ?? 0, 'clockOffsetMs')
@@ -709,7 +709,8 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
     return [...this.#plugins.filter(({ name }) => !own.some((plugin) => plugin.name === name)), ...own]
   }
 
-  #plan(options: AnyNodeOptions): NodePlan {
+  #plan(given: AnyNodeOptions): NodePlan {
+    const options = { ...given, plugins: this.#withSharedPlugins(given.plugins) }
     if (!this.#isStrict) return planNode(options, '', MACHINE_OPTION_RULES)
     const { name = '', strict = this.identity(name), keyring } = options
     const { key = keyring === undefined ? new Uint8Array(32) : undefined } = options

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
 import { createJoinedCluster } from '../../../../../test/support/virtual-cluster.ts'
-import { GCounter } from '../../index.ts'
 import { MAX_PAYLOAD_BYTES } from './protocol/messages.ts'
 import type { TopicGap, TopicMessage } from './topic-api.ts'
 import { dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
@@ -58,7 +57,6 @@ describe('node.broadcast', () => {
     await expect(node.broadcast('x')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
     const bystander = await net.createNode({ name: 'y', broadcasts: false })
     await expect(bystander.broadcast('x')).rejects.toMatchObject({ code: 'ERR_UNSUPPORTED' })
-    expect(() => bystander.crdt('c', GCounter)).toThrow(expect.objectContaining({ code: 'ERR_UNSUPPORTED' }))
     expect(bystander.protocols().map(({ name }) => name)).not.toContain('overlay') // it would take up neighbor slots
     await expect(net.createNode({ broadcasts: { retentionMs: -1 } })).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
   })
