@@ -15,10 +15,10 @@ import { markdownBelow } from './pages.ts'
 const GLOBALS = `
 import type * as hearsay from 'hearsay'
 import type * as plugins from 'hearsay/plugins'
-type Optional = (typeof plugins)['cache' | 'catalog' | 'mailbox' | 'ring' | 'singleton']
+type Optional = (typeof plugins & typeof import('hearsay-extras'))['cache' | 'catalog' | 'crdt' | 'mailbox' | 'payloads' | 'ring' | 'singleton' | 'store']
 declare global {
   const createNode: typeof hearsay.createNode, node: hearsay.HearsayNode<ReturnType<Optional>[]>
-  const mailbox: typeof plugins.mailbox, rumor: typeof plugins.rumor, singleton: typeof plugins.singleton
+  const mailbox: typeof import('hearsay-extras').mailbox, rumor: typeof import('hearsay-extras').rumor, singleton: typeof plugins.singleton
   const forwardToOwner: typeof import('hearsay/http').forwardToOwner, os: typeof import('node:os')
   const store: hearsay.ReplicatedStore, carts: plugins.Ring, mail: plugins.Mailbox
   const io: import('socket.io').Server, db: import('pg').Client, id: string, signal: AbortSignal

@@ -18,6 +18,7 @@ async function pair(net: DataNetwork, options: VirtualNodeOptions = {}): Promise
   const a = await net.createNode({ name: 'a', ...options, plugins: [exposeHost] })
   const b = await net.createNode({ name: 'b', join: 'a', ...options, plugins: [exposeHost] })
   await net.settle(b.ready())
+  await net.settle(b.request('a', 'echo')) // opens the connection
   await net.advance(3000)
   return [a, b]
 }
@@ -65,7 +66,9 @@ describe('TCP in the virtual cluster', () => {
     expect(a.stats().connections).toBe(0)
     expect((await net.settle(a.join('b'), 10)).failed[0]?.reason).toMatch(/refused/i)
     const restarted = await net.restart(b)
-    await net.until(() => a.member('b')?.instance === restarted.instance && a.stats().connections === 1)
+    await net.until(() => a.member('b')?.instance === restarted.instance)
+    await net.settle(a.request('b', 'echo'))
+    expect(a.stats().connections).toBe(1)
     await net.advance(1000)
     net.cutPower(restarted)
     await net.advance(1000)

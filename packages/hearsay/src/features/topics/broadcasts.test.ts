@@ -3,6 +3,7 @@ import { createJoinedCluster } from '../../../../../test/support/virtual-cluster
 import { MAX_PAYLOAD_BYTES } from './protocol/messages.ts'
 import type { TopicGap, TopicMessage } from './topic-api.ts'
 import { dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
+import { virtualNetwork } from '../../testing/index.ts'
 
 function text(message: TopicMessage): string {
   return message.text
@@ -55,7 +56,7 @@ describe('node.broadcast', () => {
     await expect(node.broadcast(new Uint8Array(MAX_PAYLOAD_BYTES))).resolves.toMatchObject({ sentTo: 0 })
     await node.close()
     await expect(node.broadcast('x')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
-    const bystander = await net.createNode({ name: 'y', broadcasts: false })
+    const bystander = await virtualNetwork().createNode({ name: 'y', broadcasts: false })
     await expect(bystander.broadcast('x')).rejects.toMatchObject({ code: 'ERR_UNSUPPORTED' })
     expect(bystander.protocols().map(({ name }) => name)).not.toContain('overlay') // it would take up neighbor slots
     await expect(net.createNode({ broadcasts: { retentionMs: -1 } })).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
