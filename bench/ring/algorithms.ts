@@ -1,9 +1,12 @@
 import { createRequire } from 'node:module'
 import { avalanche, hashText } from 'hearsay-common'
 import { candidate, Placement, shardOf } from '../../packages/hearsay/src/features/ring/protocol/placement.ts'
-import { jumpHash } from '../../packages/lab/src/experiments/consistent-hashing/jump-hash.ts'
+import {
+  jumpHash,
+  maglevTable,
+  preferenceOf,
+} from '../../packages/lab/src/experiments/consistent-hashing/consistent-hashing.ts'
 import { KargerRing } from '../../packages/lab/src/experiments/consistent-hashing/karger-ring.ts'
-import { maglevTable, preferenceOf } from '../../packages/lab/src/experiments/consistent-hashing/maglev.ts'
 
 /** Returns the name of a key's owner. */
 export type Lookup = (key: string) => string | undefined

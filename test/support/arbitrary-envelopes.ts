@@ -32,14 +32,14 @@ import { RPC_PROTOCOL } from '../../packages/hearsay/src/features/rpc/protocol.t
 import { STORES_TAGS } from '../../packages/hearsay/src/features/store/protocol/messages.ts'
 import { STORE_PROTOCOL } from '../../packages/hearsay/src/features/store/protocol/protocol.ts'
 import { STORE_TAGS } from '../../packages/hearsay/src/features/store/protocol/replica/messages.ts'
-import { FLOW_TAGS } from '../../packages/hearsay/src/features/topics/protocol/flow-control/messages.ts'
-import { FLOW_PROTOCOL } from '../../packages/hearsay/src/features/topics/protocol/flow-control/protocol.ts'
+import { FLOW_PROTOCOL, FLOW_TAGS } from '../../packages/hearsay/src/features/topics/protocol/flow-control/protocol.ts'
 import { TOPIC_TAGS } from '../../packages/hearsay/src/features/topics/protocol/messages.ts'
 import { TOPIC_PROTOCOL } from '../../packages/hearsay/src/features/topics/protocol/protocol.ts'
-import { TRACE_TAGS } from '../../packages/hearsay/src/features/topics/protocol/tracing/messages.ts'
-import { TRACE_PROTOCOL } from '../../packages/hearsay/src/features/topics/protocol/tracing/protocol.ts'
-import { HEARTBEAT_TAGS } from '../../packages/hearsay/src/membership/detection/phi/heartbeats/messages.ts'
-import { HEARTBEAT_PROTOCOL } from '../../packages/hearsay/src/membership/detection/phi/heartbeats/protocol.ts'
+import { TRACE_PROTOCOL, TRACE_TAGS } from '../../packages/hearsay/src/features/topics/protocol/tracing/protocol.ts'
+import {
+  HEARTBEAT_PROTOCOL,
+  HEARTBEAT_TAGS,
+} from '../../packages/hearsay/src/membership/detection/phi/heartbeats/protocol.ts'
 import { HYPARVIEW_TAGS } from '../../packages/hearsay/src/replication/overlay/protocol/hyparview/messages.ts'
 import { HYPARVIEW_PROTOCOL } from '../../packages/hearsay/src/replication/overlay/protocol/hyparview/protocol.ts'
 import { PLUMTREE_TAGS } from '../../packages/hearsay/src/replication/overlay/protocol/plumtree/messages.ts'
@@ -50,14 +50,12 @@ import { TUNNEL_PROTOCOL, TUNNEL_TAGS } from '../../packages/hearsay/src/transpo
 import * as protocols from '../../packages/hearsay/src/unstable.ts'
 import { CYCLON_TAGS } from '../../packages/lab/src/protocols/cyclon/messages.ts'
 import { CYCLON_PROTOCOL } from '../../packages/lab/src/protocols/cyclon/protocol.ts'
-import { EAGER_PUSH_TAGS } from '../../packages/lab/src/protocols/eager-push/messages.ts'
-import { EAGER_PUSH_PROTOCOL } from '../../packages/lab/src/protocols/eager-push/protocol.ts'
+import { EAGER_PUSH_PROTOCOL, EAGER_PUSH_TAGS } from '../../packages/lab/src/protocols/eager-push/protocol.ts'
 import { REPAIR_TAGS } from '../../packages/lab/src/protocols/repair/messages.ts'
 import { REPAIR_PROTOCOL } from '../../packages/lab/src/protocols/repair/protocol.ts'
 import { SCUTTLEBUTT_TAGS } from '../../packages/lab/src/protocols/scuttlebutt/messages.ts'
 import { SCUTTLEBUTT_PROTOCOL } from '../../packages/lab/src/protocols/scuttlebutt/protocol.ts'
-import { STAR_TAGS } from '../../packages/lab/src/protocols/star/messages.ts'
-import { STAR_PROTOCOL } from '../../packages/lab/src/protocols/star/protocol.ts'
+import { STAR_PROTOCOL, STAR_TAGS } from '../../packages/lab/src/protocols/star/protocol.ts'
 import { ARBITRARY_BOOK, ARBITRARY_PEERS } from './arbitrary-messages.ts'
 
 /** The protocols of `hearsay/unstable`, the plugins and the lab. */

@@ -1,6 +1,6 @@
 import { decodeCoordinate, encodeCoordinate } from '../../packages/hearsay/src/codec/serf/coordinates.ts'
 import { type Coordinate, distance } from '../../packages/hearsay/src/membership/coordinates/coordinate.ts'
-import { LatencyFilter } from '../../packages/hearsay/src/membership/coordinates/latency-filter.ts'
+import { LatencyFilter } from '../../packages/hearsay/src/membership/coordinates/coordinates.ts'
 import { Vivaldi } from '../../packages/hearsay/src/membership/coordinates/vivaldi.ts'
 import { readVectors } from './read-vectors.ts'
 import { bytesOf, toHex, type Tree } from './vector-files.ts'

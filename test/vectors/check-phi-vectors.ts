@@ -1,8 +1,7 @@
 import { log10UpperTail } from 'hearsay-common'
-import { AkkaPhiAccrual } from '../../packages/hearsay/src/membership/detection/phi/akka-phi-accrual.ts'
+import { AkkaPhiAccrual, logisticPhi } from '../../packages/hearsay/src/membership/detection/phi/akka-phi-accrual.ts'
 import { ArrivalWindow } from '../../packages/hearsay/src/membership/detection/phi/arrival-window.ts'
 import { CassandraPhiAccrual } from '../../packages/hearsay/src/membership/detection/phi/cassandra-phi-accrual.ts'
-import { logisticPhi } from '../../packages/hearsay/src/membership/detection/phi/logistic-tail.ts'
 import { readVectors } from './read-vectors.ts'
 
 interface Silence {

@@ -1,7 +1,7 @@
 import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
 import type { Message } from '../../packages/hearsay/src/core/message.ts'
 import type { MembershipEvent, MemberView } from '../../packages/hearsay/src/core/ports.ts'
-import { Awareness } from '../../packages/hearsay/src/membership/swim/awareness.ts'
+import { Awareness } from '../../packages/hearsay/src/membership/swim/context.ts'
 import { BroadcastQueue } from '../../packages/hearsay/src/membership/swim/broadcast-queue.ts'
 import {
   dynamicSuspicionMs,
@@ -12,11 +12,11 @@ import {
 import {
   type Alive,
   type Dead,
+  MEMBER_STATES,
   type MemberRecord,
   type Suspect,
   SWIM_TAGS,
 } from '../../packages/hearsay/src/membership/swim/messages.ts'
-import { MEMBER_STATES } from '../../packages/hearsay/src/membership/swim/messages.ts'
 import { BARE_VERSIONS, findIncompatible } from '../../packages/hearsay/src/membership/swim/versions.ts'
 import { SwimMachine } from '../support/swim-machine.ts'
 import { readVectors } from './read-vectors.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { escapeForTerminal } from './escape-for-terminal.ts'
+import { escapeForTerminal } from './text.ts'
 
 describe('escapeForTerminal', () => {
   it('escapes control characters, bidirectional overrides and invalid bytes', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { formatDurationUnits } from './format-duration-units.ts'
+import { formatDurationUnits } from './text.ts'
 
 it('formats a duration using its two largest units', () => {
   const minute = 60_000

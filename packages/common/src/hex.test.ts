@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { toHex } from './hex.ts'
+import { toHex } from './bytes.ts'
 
 it('toHex matches Buffer’s hex encoding', () => {
   const isSame = (bytes: Uint8Array): boolean => toHex(bytes) === Buffer.from(bytes).toString('hex')

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { normal } from './normal.ts'
+import { normal } from './statistics.ts'
 import { Rng } from './rng.ts'
 
 describe('normal', () => {

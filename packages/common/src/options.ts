@@ -1,6 +1,6 @@
 import { HearsayError } from './error-classes.ts'
 import { badOption, checkString } from './errors.ts'
-import { nearest } from './nearest.ts'
+import { nearest } from './text.ts'
 import type { Overrides } from './overrides.ts'
 import { hasLoneSurrogate, utf8Length } from './utf8.ts'
 

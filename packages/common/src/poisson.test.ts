@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { exp } from './exponential.ts'
-import { poisson } from './poisson.ts'
+import { poisson } from './statistics.ts'
 import { Rng } from './rng.ts'
 
 const SAMPLES = 20_000

@@ -1,4 +1,4 @@
-import { flatString } from './flat-string.ts'
+import { flatString } from './text.ts'
 
 /**
  * Lossless UTF-8. Peers send names as raw bytes, and Go strings need not be valid UTF-8. An invalid byte is decoded as

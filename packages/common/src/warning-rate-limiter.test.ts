@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { WarningRateLimiter } from './warning-rate-limiter.ts'
+import { WarningRateLimiter } from './rate-limiter.ts'
 
 describe('WarningRateLimiter', () => {
   it('allows one warning a minute per peer and code', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { wilsonInterval } from './wilson.ts'
+import { wilsonInterval } from './statistics.ts'
 
 describe('Wilson’s interval', () => {
   it.each([

@@ -3,7 +3,7 @@ import type {
   Aggregates,
 } from '../../../packages/hearsay/src/features/aggregate/protocol/aggregates.ts'
 import { applySchedule } from '../../../packages/hearsay/src/sim/index.ts'
-import { AggregatingCluster } from '../../../packages/lab/src/experiments/aggregation/aggregating-cluster.ts'
+import { AggregatingCluster } from '../../../packages/lab/src/experiments/aggregation/aggregation.ts'
 import { planOf, SETTLE_MS } from '../../support/fault-plan.ts'
 import { endFaults } from '../../support/heal.ts'
 import type { RunOutcome } from '../../support/seed.ts'

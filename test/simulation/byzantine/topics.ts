@@ -10,8 +10,10 @@ import {
   topics,
 } from '../../../packages/hearsay/src/features/topics/index.ts'
 import { joinPayloads, lastOf } from '../../../packages/hearsay/src/features/topics/protocol/batch.ts'
-import { FLOW_TAGS } from '../../../packages/hearsay/src/features/topics/protocol/flow-control/messages.ts'
-import { FLOW_PROTOCOL } from '../../../packages/hearsay/src/features/topics/protocol/flow-control/protocol.ts'
+import {
+  FLOW_PROTOCOL,
+  FLOW_TAGS,
+} from '../../../packages/hearsay/src/features/topics/protocol/flow-control/protocol.ts'
 import {
   type Data,
   TOPIC_TAGS,

@@ -1,5 +1,5 @@
 import { Entries } from '../../../packages/hearsay/src/features/cache/entries.ts'
-import { InvalidationTimes } from '../../../packages/hearsay/src/features/cache/invalidation-times.ts'
+import { InvalidationTimes } from '../../../packages/hearsay/src/features/cache/open-cache.ts'
 import { cache } from '../../../packages/hearsay/src/plugins/index.ts'
 import { Watermark } from '../../../packages/hearsay/src/features/cache/protocol/watermark.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'

@@ -1,7 +1,10 @@
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { jumpHash } from '../../../packages/lab/src/experiments/consistent-hashing/jump-hash.ts'
-import { maglevTable, preferenceOf } from '../../../packages/lab/src/experiments/consistent-hashing/maglev.ts'
+import {
+  jumpHash,
+  maglevTable,
+  preferenceOf,
+} from '../../../packages/lab/src/experiments/consistent-hashing/consistent-hashing.ts'
 import { count } from '../../vectors/count.ts'
 import { readVectors } from '../../vectors/read-vectors.ts'
 import type { Check } from '../check.ts'

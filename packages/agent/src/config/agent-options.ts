@@ -1,22 +1,52 @@
-import { type ProfileName, PROFILES } from 'hearsay'
+import { HearsayError, type ProfileName, PROFILES } from 'hearsay'
+import { errorMessage, nearest } from 'hearsay-common'
+import { splitCommand } from 'hearsay-common/node'
 import { CHOICES, DEFAULTS } from 'hearsay/admin'
+import type { AgentStoreOptions } from '../agent-stores.ts'
+import { parseDuration } from '../duration.ts'
+import { checkHandler, HANDLER_DEFAULTS, type HandlerOptions, parseHandler } from '../handlers/handler-options.ts'
 import { KUBERNETES_DEFAULTS } from '../kubernetes/options.ts'
 import { LOG_FORMATS, type LogOptions } from '../log/agent-log.ts'
 import { LOG_LEVELS } from '../log/log-level.ts'
 import { COMPATIBLE_METRICS, type CompatibleMetrics } from '../metrics/agent-metrics.ts'
 import type { AgentOptions } from '../options.ts'
 import { readDefinitions } from '../services/read-settings.ts'
-import { coerceSettings } from './coerce-settings.ts'
+import type { StrongStoreOptions } from '../strong/options.ts'
 import { ConfigError } from './config-error.ts'
 import { oneOf, listOf, settingValue } from './load-config.ts'
 import { readAcl } from './read-acl.ts'
 import { readDns } from './read-dns.ts'
 import { readConfiguredFile } from './read-file.ts'
-import { readHandlers } from './read-handlers.ts'
-import { readStores } from './read-stores.ts'
 import { readStrict } from './read-strict.ts'
-import { readStrongStore } from './read-strong-store.ts'
-import type { SettingsMap } from './values.ts'
+import {
+  parseSwitch,
+  type Section,
+  type Sections,
+  type SettingEntry,
+  type SettingsMap,
+  type SourcedValue,
+} from './values.ts'
+
+const ETCD_SETTINGS = { prefix: '', user: '', passwordFile: '', ca: '', cert: '', key: '' }
+
+/** Reads the settings `strongStore` and `etcd`. @throws {ConfigError} */
+function readStrongStore(settings: SettingsMap): StrongStoreOptions | undefined {
+  const store = settings.get('strongStore')
+  const etcd = settings.get('etcd')
+  const [, kind, target = ''] = /^(embedded|etcd):(.+)$/.exec((store?.value ?? '') as string) ?? []
+  if (store !== undefined && kind === undefined)
+    throw new ConfigError(store.origin, 'the strong store must be embedded:NODE or etcd:URL,URL')
+  if (etcd !== undefined && kind !== 'etcd')
+    throw new ConfigError(etcd.origin, 'etcd settings need --strong-store etcd:URL,URL')
+  if (kind !== 'etcd') return kind === undefined ? undefined : { embedded: target }
+  const { prefix, user, passwordFile, ...tls } = (coerceSettings(etcd, ETCD_SETTINGS) ?? {}) as Record<string, string>
+  const options = { endpoints: target.split(','), prefix, user, tls: Object.keys(tls).length > 0 ? tls : undefined }
+  try {
+    return { etcd: { ...options, password: passwordFile && readConfiguredFile(passwordFile).replace(/\r?\n$/, '') } }
+  } catch (error) {
+    throw new ConfigError(etcd?.origin ?? '', `the password file cannot be read: ${errorMessage(error)}`)
+  }
+}
 
 /**
  * Converts loaded settings to options for `createAgent()`.
@@ -191,4 +221,76 @@ function parseJsonKeys(text: string, origin: string): readonly string[] {
     // Reported below, without the parser's message, which could quote a key.
   }
   throw new ConfigError(origin, 'the key file is not a JSON array of base64 strings')
+}
+
+/** Parses the `stores` setting. @throws {ConfigError} */
+function readStores(setting: SourcedValue | undefined): Record<string, AgentStoreOptions> | undefined {
+  if (setting === undefined) return undefined
+  const sections = Object.entries(setting.value as Sections)
+  return Object.fromEntries(sections.map(([name, section]) => [name, readStore(section, `${setting.origin}: ${name}`)]))
+}
+
+/** Conflict policies are validated later, when the store is opened. */
+function readStore({ conflicts, ...others }: Section, origin: string): AgentStoreOptions {
+  if (typeof conflicts === 'string')
+    throw new ConfigError(origin, 'conflicts must be a map of key prefixes to last-writer or all')
+  const texts = Object.entries(others).map(([key, value]): [string, string] => {
+    if (typeof value === 'string') return [key, value]
+    throw new ConfigError(origin, `${key} must be a string or a number`)
+  })
+  const settings = coerceSettings({ value: Object.fromEntries(texts), origin }, { policy: 'serve', ...DEFAULTS.store })
+  return { ...settings, ...(conflicts === undefined ? {} : { conflicts }) } as AgentStoreOptions
+}
+
+/** Parses and validates the `handlers` setting. @throws {ConfigError} */
+function readHandlers(setting: SourcedValue | undefined): HandlerOptions[] | undefined {
+  if (setting === undefined) return undefined
+  return (setting.value as readonly SettingEntry[]).map((entry) => {
+    try {
+      const options = typeof entry === 'string' ? parseHandler(entry) : readEntry(entry, setting.origin)
+      checkHandler(options)
+      return options
+    } catch (error) {
+      throw error instanceof HearsayError ? new ConfigError(setting.origin, error.message) : error
+    }
+  })
+}
+
+function readEntry({ run = '', ...others }: Exclude<SettingEntry, string>, origin: string): HandlerOptions {
+  const value = Object.fromEntries(Object.entries(others).map(([key, texts]) => [key, String(texts)])) // on: [a, b]
+  const settings = coerceSettings({ value, origin }, { run: '', ...HANDLER_DEFAULTS })
+  return { ...settings, run: typeof run === 'string' ? splitCommand(run) : run }
+}
+
+/**
+ * Converts each string in a map setting to the type of its default: number, boolean or string. A key that ends in
+ * `Ms` also accepts a duration such as `2s`.
+ */
+function coerceSettings(
+  setting: SourcedValue | undefined,
+  defaults: object,
+): Record<string, number | boolean | string> | undefined {
+  if (setting === undefined) return undefined
+  const known = new Map<string, unknown>(Object.entries(defaults))
+  const read = ([key, text]: [string, string]): [string, number | boolean | string] => {
+    const example = known.get(key)
+    if (example === undefined) {
+      throw new ConfigError(
+        setting.origin,
+        `unknown setting "${key}"; did you mean "${nearest(key, [...known.keys()])}"?`,
+      )
+    }
+    if (typeof example === 'string') return [key, text]
+    if (typeof example === 'boolean') return [key, parseSwitch(text, `${setting.origin}: ${key}`)]
+    if (key.endsWith('Ms')) return [key, readDuration(key, text, setting.origin)]
+    if (typeof example === 'number' && text.trim() !== '' && Number.isFinite(Number(text))) return [key, Number(text)]
+    throw new ConfigError(setting.origin, `${key} is "${text}", but must be a number`)
+  }
+  return Object.fromEntries(Object.entries(setting.value as Readonly<Record<string, string>>).map(read))
+}
+
+function readDuration(key: string, text: string, origin: string): number {
+  const ms = parseDuration(text, 'ms')
+  if (ms !== undefined) return Number(ms.toPrecision(15)) // 1.1s is 1100, not 1100.0000000000002
+  throw new ConfigError(origin, `${key} is "${text}", but must be a number of milliseconds or a duration, such as 2s`)
 }

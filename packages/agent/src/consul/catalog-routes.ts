@@ -1,3 +1,4 @@
+import { formatHostPort } from 'hearsay-common'
 import { selectInstances } from 'hearsay/admin'
 import type { CatalogNode, ServiceInstance } from 'hearsay/plugins'
 import { requireSomeRead } from './acl.ts'
@@ -13,7 +14,6 @@ import {
 import type { CatalogReads, Dependency, Render } from './catalog-reads.ts'
 import type { CatalogSelection } from './catalog-selection.ts'
 import { applyFilter } from './filter.ts'
-import { prometheusTargets } from './prometheus-targets.ts'
 import { booleanParam, requireRest } from './query.ts'
 import type { ConsulRequest, ConsulRoute } from './route.ts'
 
@@ -150,4 +150,20 @@ function checksOn(selection: CatalogSelection, node: CatalogNode): CheckJson[] {
 function byNodeAndId(a: CheckJson, b: CheckJson): number {
   if (a.Node !== b.Node) return a.Node < b.Node ? -1 : 1
   return a.CheckID.toLowerCase() < b.CheckID.toLowerCase() ? -1 : 1
+}
+
+/** Converts an instance to a target group of Prometheus's `http_sd_configs`. */
+function prometheusTargets({ name, id, host, port, tags, meta, status, node }: ServiceInstance): object {
+  const withPrefix = (prefix: string, map: object): [string, unknown][] =>
+    Object.entries(map).map(([key, value]) => [prefix + key.replace(/\W/g, '_'), value])
+  const labels = {
+    service: name,
+    service_id: id,
+    node: node.name,
+    dc: node.datacenter,
+    health: status,
+    tags: `,${tags.join(',')},`,
+    ...Object.fromEntries([...withPrefix('service_metadata_', meta), ...withPrefix('metadata_', node.meta)]),
+  }
+  return { targets: [formatHostPort(host, port)], labels: Object.fromEntries(withPrefix('__meta_hearsay_', labels)) }
 }

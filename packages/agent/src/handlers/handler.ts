@@ -1,14 +1,14 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import type { Logger, NodeWarning, ReceivedQuery } from 'hearsay'
-import { errorMessage } from 'hearsay-common'
+import type { Logger, Member, NodeWarning, ReceivedQuery } from 'hearsay'
+import { errorMessage, escapeForTerminal } from 'hearsay-common'
 import { type ProgramFailure, type ProgramResult, runProgram } from 'hearsay-common/node'
+import { SCHEMA, toQueryLine, toUserEventLine } from '../http/responses.ts'
 import { type EventFilter, eventFilter } from './event-filter.ts'
 import type { HandlerEvent } from './handler-event.ts'
-import type { HandlerSettings } from './handler-options.ts'
+import type { HandlerOptions, HandlerSettings } from './handler-options.ts'
 import { HandlerQueue } from './handler-queue.ts'
 import type { HandlerStats } from './handler-stats.ts'
 import { handlerEnvironment, type HandlerAgent } from './program-environment.ts'
-import { handlerInput } from './program-input.ts'
 
 /** The parts of the agent that a handler uses. */
 export interface HandlerContext {
@@ -140,4 +140,33 @@ const FAILURE_MESSAGES: Readonly<Record<Exclude<ProgramFailure, 'aborted'>, stri
   timeout: 'timed out and was killed',
   'output-limit': 'wrote more than 1 MiB and was killed',
   'orphaned-children': 'left a process running, which was killed: start services through a service manager',
+}
+
+/** Returns the standard input of a handler. */
+function handlerInput(trigger: HandlerEvent, format: HandlerOptions['format']): string | Uint8Array {
+  if (format === 'json') return `${JSON.stringify({ schema: SCHEMA, ...toJson(trigger) })}\n`
+  if ('members' in trigger) return trigger.members.map(memberLine).join('')
+  return withFinalNewline(trigger.event === 'user' ? trigger.user.payload : trigger.query.payload)
+}
+
+function toJson(trigger: HandlerEvent): object {
+  if (trigger.event === 'user') return { event: 'user', user: toUserEventLine(trigger.user) }
+  return trigger.event === 'query' ? { event: 'query', query: toQueryLine(trigger.query) } : trigger
+}
+
+/** Serf's format: name, address without port, role and tags, separated by tabs. */
+function memberLine({ name, host, tags }: Member): string {
+  const pairs = Object.entries(tags).map(([key, value]) => `${key}=${value}`)
+  return `${[escapeField(name), escapeField(host), escapeField(tags['role'] ?? ''), escapeField(pairs.join(','))].join('\t')}\n`
+}
+
+/** Serf escapes only these two. Other characters, such as a carriage return, also end a line for some readers. */
+function escapeField(text: string): string {
+  return escapeForTerminal(text.replaceAll('\t', '\\t').replaceAll('\n', '\\n'))
+}
+
+/** Appends a missing newline, as Serf does, because the `read` of most shells needs one. */
+function withFinalNewline(payload: Uint8Array): Uint8Array {
+  const lacksNewline = payload.length > 0 && payload.at(-1) !== 10
+  return lacksNewline ? Buffer.concat([payload, Buffer.from('\n')]) : payload
 }

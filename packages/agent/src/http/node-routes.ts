@@ -1,40 +1,58 @@
 import { createRequire } from 'node:module'
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import type { HearsayNode, LeaveResult, NodeEvent } from 'hearsay'
+import type { HearsayNode, LeaveResult, NodeEvent, TraceOptions } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
 import { addDnsRoutes } from '../dns/dns-routes.ts'
 import type { DnsServer } from '../dns/dns-server.ts'
 import type { KvTarget } from '../kv/kv-target.ts'
 import type { AgentNode } from '../options.ts'
 import { addAlertmanagerRoutes } from './alertmanager-routes.ts'
-import { eventBody, eventsQuery, joinBody, decodePayload, removeBody, tagChangesBody, tagsBody } from './bodies.ts'
+import {
+  decodePayload,
+  eventBody,
+  eventsQuery,
+  joinBody,
+  PUBLISH_BODY_BYTES,
+  publishBody,
+  removeBody,
+  rttQuery,
+  subscribeQuery,
+  tagChangesBody,
+  tagsBody,
+  traceQuery,
+} from './bodies.ts'
 import { addControlRoutes, type ControlTarget } from './control-routes.ts'
-import { addCoordinateRoutes } from './coordinate-routes.ts'
+import { addDiagnosisRoutes } from './diagnosis-routes.ts'
 import { addEvidenceRoutes } from './evidence-routes.ts'
 import { addKeyRoutes } from './key-routes.ts'
 import { LineStream } from './line-stream.ts'
 import type { MonitorTarget } from './monitor-routes.ts'
-import { addDiagnosisRoutes } from './diagnosis-routes.ts'
 import { addQuarantineRoutes } from './quarantine-routes.ts'
 import { RequestError } from './request-error.ts'
 import {
+  type CoordinatesResponse,
   type EventResponse,
   type InfoResponse,
   type JoinResponse,
   type LeaveResponse,
   type MembersResponse,
   type OpenApiDocument,
+  type PublishResponse,
   type RemoveResponse,
+  type RttResponse,
   SCHEMA,
   type StatsResponse,
   type TagsResponse,
   toEventLine,
+  toTraceResponse,
+  type TraceResponse,
 } from './responses.ts'
-import type { StatusResponse } from './status-response.ts'
 import { addRingRoutes } from './ring-routes.ts'
+import { singleFlight } from './single-flight.ts'
+import type { StatusResponse } from './status-response.ts'
 import { addStoreRecoveryRoutes } from './store-recovery-routes.ts'
 import { addStoreRoutes } from './store-routes.ts'
-import { addTopicRoutes } from './topic-routes.ts'
+import { sendTopic } from './topic-lines.ts'
 import { validate } from './validate.ts'
 
 /** The parts of the agent that the HTTP routes use. */
@@ -171,4 +189,54 @@ async function sendEvents(
   for await (const event of events) await lines.write(toEventLine(event))
   lines.end()
   return reply
+}
+
+/** Adds the routes for network coordinates and round-trip estimates. */
+function addCoordinateRoutes(http: FastifyInstance, node: HearsayNode): void {
+  http.get('/v1/hearsay/rtt', (request): RttResponse => {
+    const { a, b = node.name } = validate(rttQuery, request.query)
+    const rttMs = node.rtt(a, b)
+    if (rttMs !== undefined) return { schema: SCHEMA, a, b, rttMs }
+    const unknown = [a, b].filter((name) => node.coordinate(name) === undefined).join(' and ')
+    const reason = 'the agent knows only the coordinates of members that it has probed and that report one'
+    throw new RequestError(404, 'ERR_NO_COORDINATE', `no coordinate is known for ${unknown}: ${reason}`)
+  })
+  http.get('/v1/hearsay/coordinates', (): CoordinatesResponse => {
+    const known = node.members().flatMap(({ name }) => {
+      const coordinate = node.coordinate(name)
+      return coordinate === undefined ? [] : [{ name, ...coordinate }]
+    })
+    return { schema: SCHEMA, coordinates: known }
+  })
+}
+
+/** Adds the routes for publishing, subscribing and tracing. */
+function addTopicRoutes(http: FastifyInstance, node: HearsayNode): void {
+  http.post(
+    '/v1/hearsay/publish',
+    { bodyLimit: PUBLISH_BODY_BYTES },
+    async (request, reply): Promise<PublishResponse> => {
+      const { topic: name, delivery, ...payload } = validate(publishBody, request.body)
+      const disconnected = new AbortController()
+      reply.raw.once('close', () => disconnected.abort()) // stop waiting for slow subscribers if the client disconnects
+      const topic = node.topic(name, { delivery })
+      // so that `sentTo` is right for the agent's first message too; the message is delivered either way
+      if (node.members().length > 1) await topic.ready({ signal: AbortSignal.timeout(1000) }).catch(() => {})
+      return { schema: SCHEMA, ...(await topic.publish(decodePayload(payload), { signal: disconnected.signal })) }
+    },
+  )
+  http.get('/v1/hearsay/subscribe', (request, reply) => {
+    const { topic, ...options } = validate(subscribeQuery, request.query)
+    return sendTopic(node.topic(topic, options), reply)
+  })
+  const sendTestMessage = singleFlight(() => node.sendTestMessage())
+  const trace = singleFlight((id: string, options: TraceOptions) => node.trace(id, options))
+  http.post(
+    '/v1/hearsay/test-message',
+    (): Promise<PublishResponse> => sendTestMessage().then((result) => ({ schema: SCHEMA, ...result })),
+  )
+  http.get('/v1/hearsay/trace', (request): Promise<TraceResponse> => {
+    const { id, timeoutMs } = validate(traceQuery, request.query)
+    return trace(id, timeoutMs === undefined ? {} : { timeoutMs }).then(toTraceResponse)
+  })
 }

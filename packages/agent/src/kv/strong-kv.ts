@@ -1,14 +1,51 @@
 import type { StrongEntry, StrongRange, StrongStore } from 'hearsay/plugins'
 import { isUuid } from '../consul/query.ts'
 import { ConsulError } from '../consul/route.ts'
+import { shareReads } from '../shared-reads.ts'
 import { PENDING_REVISION, planCommit, toKvEntry } from './commit-plan.ts'
-import { ConcurrencyLimit } from './concurrency-limit.ts'
 import type { KvEntry, Listing, Watchable } from './entry.ts'
 import { evaluate, isTreeVerb, type KvOperation, type KvState, type Outcome } from './operations.ts'
 import { retryConflicts } from './retry.ts'
 import { type Sessions, validKey } from './sessions.ts'
-import { shareReads } from '../shared-reads.ts'
 import { FOLDERS, MAX_OPERATIONS, readAll, readKeys, StrongReader } from './strong-reader.ts'
+
+const MAX_RUNNING = 32
+const MAX_WAIT_MS = 5000
+
+/** Queues a burst of requests. Sent at once, they would all time out, and delay the renewal of sessions. */
+class ConcurrencyLimit {
+  /** Oldest first. */
+  readonly #waiting = new Set<() => void>()
+  #running = 0
+
+  /** @throws ConsulError 503 if the action could not start within 5 seconds. */
+  async run<T>(action: () => Promise<T>): Promise<T> {
+    if (this.#running < MAX_RUNNING) this.#running++
+    else await this.#turn()
+    try {
+      return await action()
+    } finally {
+      const [next] = this.#waiting
+      if (next === undefined) this.#running--
+      else next()
+    }
+  }
+
+  #turn(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const timer = setTimeout(() => {
+        this.#waiting.delete(start)
+        reject(new ConsulError(503, 'the request was not applied: too many are waiting for the strong store'))
+      }, MAX_WAIT_MS)
+      const start = (): void => {
+        this.#waiting.delete(start)
+        clearTimeout(timer)
+        resolve()
+      }
+      this.#waiting.add(start)
+    })
+  }
+}
 
 /**
  * Keys, locks and transactions on a strong store. Every write is an optimistic transaction: it reads what it depends on,

@@ -1,8 +1,8 @@
-import type { MemberStatus } from 'hearsay'
-import type { BroadcastStats, MessageTotals } from 'hearsay/admin'
+import { createHash } from 'node:crypto'
+import type { Member, MemberStatus } from 'hearsay'
+import { type BroadcastStats, isRunning, type MessageTotals } from 'hearsay/admin'
 import { FEDERATION_FAMILIES } from '../federation/metrics.ts'
 import { type HistogramFamily, type Labels, type MetricFamily, unlabeled } from './family.ts'
-import { viewDigest } from './view-digest.ts'
 
 const STATUSES: readonly MemberStatus[] = ['alive', 'suspect', 'leaving', 'left', 'failed']
 
@@ -267,4 +267,15 @@ function byType(totals: MessageTotals): [Labels, number][] {
 
 function pushPullCount({ stream = {} }: MessageTotals): number {
   return (stream['swim_push_pull'] ?? 0) + (stream['swim_push_pull_reply'] ?? 0)
+}
+
+/**
+ * Returns a digest of the running members. Nodes with different digests disagree, at least temporarily. It has 53 bits,
+ * the most that a metric value holds exactly.
+ */
+export function viewDigest(members: readonly Member[]): number {
+  const hash = createHash('sha256')
+  for (const { name, address, incarnation, status } of members)
+    if (isRunning(status)) hash.update(JSON.stringify([name, address, incarnation]))
+  return Number(hash.digest().readBigUInt64BE() >> 11n)
 }

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import type { Member } from '../../../hearsay/src/node/api.ts'
 import type { HearsayNode } from '../../../hearsay/src/plugins/plan-node.ts'
 import { StateChanges } from './state-changes.ts'
-import { viewDigest } from './view-digest.ts'
+import { viewDigest } from './families.ts'
 
 function member(name: string, status: Member['status'] = 'alive', incarnation = 1): Member {
   return { name, address: '10.0.0.1:7946', status, incarnation } as Member

@@ -1,7 +1,7 @@
 import { decode } from '@msgpack/msgpack'
 import { MsgpackReader, NO_BYTES } from 'hearsay-common/msgpack'
 import { describe, expect, it } from 'vitest'
-import { NewSpecWriter } from './new-spec-writer.ts'
+import { NewSpecWriter } from './encode-response.ts'
 
 function written(write: (writer: NewSpecWriter) => void): Uint8Array {
   const writer = new NewSpecWriter()

@@ -1,6 +1,5 @@
 import { HearsayError } from '../error-classes.ts'
-import { assertRegularFile, fileError } from './file-error.ts'
-import type { FileHandle, FileSystem } from './file-system.ts'
+import { assertRegularFile, fileError, type FileHandle, type FileSystem } from './file-system.ts'
 
 const READ_BYTES = 262_144
 

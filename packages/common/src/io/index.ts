@@ -1,7 +1,6 @@
 // Helpers for promises, signals and files, which also run in a browser and in virtual time.
 export * from './bounded-stream.ts'
 export * from './file-chunks.ts'
-export * from './file-error.ts'
 export * from './file-system.ts'
 export * from './fork-signal.ts'
 export * from './safely.ts'

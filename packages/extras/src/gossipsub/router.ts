@@ -1,11 +1,13 @@
 import type { CodecOption } from 'hearsay'
 import {
+  BoundedMap,
   checkedPayload,
   checkOptions,
   checkString,
   checkText,
   decodeUtf8,
   HearsayError,
+  IntervalSet,
   SIGNAL,
   toHex,
   WAIT_RULES,
@@ -34,8 +36,35 @@ import type { GossipsubSettings } from './options.ts'
 import type { GossipSub } from './protocol/gossip-sub.ts'
 import type { MessageId, PubSubMessage } from './protocol/messages.ts'
 import { topicQueue } from './protocol/protocol.ts'
-import { ReceivedNumbers } from './received-numbers.ts'
 import { type GossipsubSubscribeOptions, GossipsubSubscription, type RawMessage } from './subscription.ts'
+
+const MAX_PUBLISHERS = 4096
+/** A publisher whose numbers have more holes than this is forgotten, and recorded again from its next message. */
+const MAX_RUNS = 256
+/** An id ends with a counter of this many bytes. The rest identifies the publisher's instance. */
+const COUNTER_BYTES = 4
+
+/**
+ * The ids of received messages as runs of sequence numbers, which outlast the duplicate cache. Unlike a high-water mark,
+ * they do not let a forged number suppress any message but the one with that number.
+ */
+class ReceivedNumbers {
+  readonly #byPublisher = new BoundedMap<string, IntervalSet>(MAX_PUBLISHERS)
+
+  /** Returns whether the id is new. */
+  add(id: MessageId): boolean {
+    const publisher = id.slice(0, -COUNTER_BYTES)
+    let numbers = this.#byPublisher.get(publisher)
+    if (numbers === undefined || numbers.count > MAX_RUNS)
+      this.#byPublisher.set(publisher, (numbers = new IntervalSet()))
+    return numbers.add(
+      id
+        .slice(-COUNTER_BYTES)
+        .split('')
+        .reduce((sum, byte) => 256 * sum + byte.charCodeAt(0), 0),
+    )
+  }
+}
 
 /** The result of `node.gossipsub.publish()`. */
 export interface GossipsubReceipt {

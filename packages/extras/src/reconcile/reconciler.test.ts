@@ -6,11 +6,10 @@ import { AnyResponder } from './any-responder.ts'
 import { AutoInitiator } from './auto/auto.ts'
 import { ListInitiator } from './list/list.ts'
 import { MerkleInitiator } from './merkle/merkle.ts'
-import type { Initiator } from './protocol.ts'
+import { type Initiator, ReconcileError } from './protocol.ts'
 import { RangeInitiator } from './ranges/negentropy.ts'
 import type { CodedSet } from './rateless/coded-set.ts'
 import { RatelessInitiator } from './rateless/rateless.ts'
-import { ReconcileError } from './reconcile-error.ts'
 import { Reconciler } from './reconciler.ts'
 
 const METHODS: Readonly<Record<string, (coded: CodedSet) => Initiator>> = {

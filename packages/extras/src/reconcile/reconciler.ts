@@ -1,6 +1,5 @@
 import { integers, resolveOptions } from 'hearsay-common'
-import type { Initiator, Difference } from './protocol.ts'
-import { ReconcileError } from './reconcile-error.ts'
+import { type Difference, type Initiator, ReconcileError } from './protocol.ts'
 
 /** Limits on the cost of one reconciliation. */
 export interface ReconcilerLimits {

@@ -1,4 +1,4 @@
-import type { HostPort } from 'hearsay-common'
+import { type HostPort, parseAddress } from 'hearsay-common'
 
 /** A discovery mechanism that returns member addresses. It is queried again each time the node checks its seeds. */
 export interface SeedSource {
@@ -14,4 +14,13 @@ export interface SeedSource {
   /** Advertises this node through the source until the source is closed. */
   announce?(self: HostPort): void
   close?(): void
+}
+
+/**
+ * Parses one address per line, ignoring blank lines and `#` comments.
+ * @throws {HearsayError} `ERR_BAD_ADDRESS`, quoting the invalid line.
+ */
+export function parseAddressLines(text: string, defaultPort: number): readonly HostPort[] {
+  const lines = text.split('\n').map((line) => line.replace(/#.*/, '').trim())
+  return lines.filter((line) => line !== '').map((line) => parseAddress(line, defaultPort))
 }

@@ -1,18 +1,44 @@
+import { networkInterfaces } from 'node:os'
 import { crc32 } from 'node:zlib'
-import { assertNotAborted } from 'hearsay-common'
+import { assertNotAborted, isLoopback, type NodeWarning, parseAddress, parseIp } from 'hearsay-common'
 import { setCrc32 } from '../codec/index.ts'
 import { setSha256 } from '../core/sha256.ts'
-import type { AnyPlugin } from '../node/plugin.ts'
+import type { AnyPlugin, Plugin } from '../node/plugin.ts'
 import { startNode } from '../node/start-node.ts'
 import type { HearsayNode } from '../plugins/plan-node.ts'
 import { defaultAdvertiseAddress } from './advertise-address.ts'
-import { loopbackWarning } from './loopback-warning.ts'
 import { nativeSha256 } from './node-crypto.ts'
 import { checkNodeOptions, type NodeOptions, planSocketNode } from './options.ts'
 import type { PacketFilter } from './packet-filter.ts'
-import { processWarnings } from './process-warnings.ts'
 import { defaultName, replicaOptions } from './replicas.ts'
 import { SocketHost } from './socket-host.ts'
+
+/** The warnings that mean that a node is not in its cluster, and will not be until someone intervenes. */
+const CODES = ['ERR_NO_SEED', 'ERR_JOIN_REFUSED', 'ERR_NAME_LOST', 'ERR_NO_ADVERTISE']
+
+/**
+ * Passes those warnings to `process.emitWarning()`, once per code, unless the application has a logger or a `warning`
+ * listener. A node with a wrong key or a dead seed would otherwise hang in silence.
+ */
+function processWarnings(): Plugin {
+  return {
+    name: 'process-warnings',
+    setup(context) {
+      const { node, settings } = context
+      const unreported = new Set(settings.logger === undefined ? CODES : [])
+      const report = ({ code, message }: NodeWarning): void => {
+        if (node.listenerCount('warning') === 0 && unreported.delete(code))
+          process.emitWarning(`node ${node.name}: ${message}`, { type: 'HearsayWarning', code })
+      }
+      context.onEvent((event) => {
+        if (event.type === 'warning') report(event.warning)
+      })
+      // A node that has started the cluster needs no seed.
+      context.hook('start', () => void context.joined.then(() => unreported.delete('ERR_NO_SEED')))
+      return {}
+    },
+  }
+}
 
 /**
  * Creates a node that listens for UDP and TCP on one port.
@@ -58,4 +84,34 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
     settings,
     plugins: [processWarnings(), loopbackWarning(), ...plugins],
   })) as HearsayNode<P>
+}
+
+/**
+ * Warns if a node that advertises a loopback address meets a member on another machine. The join succeeds, because it
+ * uses an outgoing connection, but that member cannot reach the node and soon declares it failed.
+ */
+function loopbackWarning(): Plugin {
+  return {
+    name: 'loopback-warning',
+    setup(context) {
+      context.onEvent((event) => {
+        if (event.type !== 'join' || !isLoopbackAddress(context.node.address) || isLocal(event.member.address)) return
+        const problem = `this node advertises ${context.node.address}, which members on other machines, such as ${event.member.name}, cannot reach`
+        const advice = 'set bind to an address of this machine that they can reach, or to 0.0.0.0'
+        context.warn({ code: 'ERR_NO_ADVERTISE', message: `${problem}: ${advice}` })
+      })
+      return {}
+    },
+  }
+}
+
+function isLoopbackAddress(address: string): boolean {
+  const ip = parseIp(parseAddress(address, 0).host)
+  return ip !== undefined && isLoopback(ip)
+}
+
+function isLocal(address: string): boolean {
+  if (isLoopbackAddress(address)) return true
+  const { host } = parseAddress(address, 0)
+  return Object.values(networkInterfaces()).some((addresses) => addresses?.some((own) => own.address === host))
 }

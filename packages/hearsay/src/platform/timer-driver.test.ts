@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { describe, expect, it } from 'vitest'
-import { PausableClock } from './pausable-clock.ts'
-import { TimerDriver } from './timer-driver.ts'
+import { PausableClock, TimerDriver } from './timer-driver.ts'
 
 function block(ms: number): void {
   const until = performance.now() + ms

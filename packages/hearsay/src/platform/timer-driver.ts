@@ -1,8 +1,8 @@
+import { performance } from 'node:perf_hooks'
 import { TimerHeap } from 'hearsay-common'
 import { rethrowLater } from 'hearsay-common/io'
 import type { TimerId } from '../core/env.ts'
 import type { TimerTarget } from '../host/host.ts'
-import { PausableClock } from './pausable-clock.ts'
 
 /** A timer that fires later than this indicates a blocked event loop. Smaller delays are normal jitter. */
 const LAG_THRESHOLD_MS = 50
@@ -167,5 +167,42 @@ export class TimerDriver {
       this.#isHandling = this.#isFiring = false
       this.#arm(this.#timers.nextAt())
     }
+  }
+}
+
+/**
+ * A monotonic clock that excludes the time during which the process could not run: a blocked event loop, SIGSTOP or a
+ * suspended machine. This keeps the node from timing out on responses that it had no opportunity to read.
+ */
+export class PausableClock {
+  readonly #read: () => number
+  #skippedMs = 0
+  #pausedAt: number | undefined
+
+  /** @param read - The underlying monotonic clock, in milliseconds. */
+  constructor(read: () => number = () => performance.now()) {
+    this.#read = read
+    this.#skippedMs = read()
+  }
+
+  now(): number {
+    return this.#pausedAt ?? this.#read() - this.#skippedMs
+  }
+
+  get isPaused(): boolean {
+    return this.#pausedAt !== undefined
+  }
+
+  /** Pauses the clock at a recent time. Returns the milliseconds that have been skipped since then. */
+  pauseAt(time: number): number {
+    this.#pausedAt ??= time
+    return this.#read() - this.#skippedMs - time
+  }
+
+  /** Resumes from the time at which the clock was paused. */
+  resume(): void {
+    if (this.#pausedAt === undefined) return
+    this.#skippedMs = this.#read() - this.#pausedAt
+    this.#pausedAt = undefined
   }
 }

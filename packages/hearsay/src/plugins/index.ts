@@ -9,7 +9,7 @@ export type {
   CachePluginOptions,
   CacheStore,
 } from '../features/cache/api.ts'
-export { cache } from '../features/cache/index.ts'
+export { cache, type CachePluginStats } from '../features/cache/index.ts'
 
 // The service catalog
 export type {
@@ -43,7 +43,7 @@ export type {
 export { federation } from '../features/federation/index.ts'
 
 // Rings and singletons
-export type { KeyHold, Ring, RingApi, RingChange, RingOptions, RingState } from '../features/ring/api.ts'
+export type { KeyHold, Ring, RingApi, RingChange, RingOptions, RingState, RingStats } from '../features/ring/api.ts'
 export { ring } from '../features/ring/index.ts'
 export type { Singleton, SingletonApi, SingletonOptions, SingletonTask } from '../features/singleton/api.ts'
 export { singleton } from '../features/singleton/index.ts'
@@ -63,7 +63,7 @@ export { embeddedStore, type EmbeddedStoreApi } from '../features/strong-store/e
 // Others
 export { crdt, type CrdtApi } from '../features/crdt/index.ts'
 export { crossValidation } from '../features/cross-validation/index.ts'
-export { payloads, type PayloadsApi } from '../features/payloads/index.ts'
+export { payloads, type PayloadsApi, type PayloadsStats } from '../features/payloads/index.ts'
 export { store, type StoreApi } from '../features/store/index.ts'
 
 // Default plugins, for `context.use()`

@@ -16,9 +16,10 @@ import {
   Simulation,
   type Undo,
 } from '../sim/index.ts'
+import { type Latency, latencySampler } from '../sim/network/latency.ts'
+import { NETWORK_DEFAULTS } from '../sim/network/network.ts'
 import { Macrotasks } from './macrotasks.ts'
 import { MemoryDisk } from './memory-disk.ts'
-import { type RegionLatency, withRegionLatency } from './region-latency.ts'
 import { VirtualCrypto } from './virtual-crypto.ts'
 import { VirtualHost } from './virtual-host.ts'
 import { DATAGRAM_WIRE, type VirtualMachine, VirtualWorld } from './virtual-machine.ts'
@@ -803,5 +804,28 @@ function introduce(contexts: readonly PluginContext[]): void {
   for (const context of contexts) {
     const { layer } = context.membership.swim
     for (const record of records) context.run(() => layer.introduce(record))
+  }
+}
+
+/** The one-way latency between two regions, in milliseconds: a constant, or a function of their names. */
+export type RegionLatency = number | ((from: string, to: string) => number)
+
+/**
+ * Returns a latency model that adds the latency between the regions of two machines.
+ * @throws {RangeError} If a latency is invalid.
+ */
+function withRegionLatency(
+  latency: Latency | undefined,
+  between: RegionLatency,
+  regionOf: (machine: number) => string | undefined,
+): Latency {
+  const sample = latencySampler(latency ?? NETWORK_DEFAULTS.latency, 'network.latency')
+  const check = (ms: number): number => atLeast(ms, 0, 'regionLatencyMs')
+  if (typeof between !== 'function') check(between)
+  return (sender, receiver, random) => {
+    const [from = '', to = ''] = [regionOf(sender), regionOf(receiver)]
+    const ms = sample(sender, receiver, random)
+    if (from === to || from === '' || to === '') return ms
+    return ms + (typeof between === 'function' ? check(between(from, to)) : between)
   }
 }

@@ -7,8 +7,7 @@ import { PLUMTREE_TAGS } from '../../../hearsay/src/replication/overlay/protocol
 import { PLUMTREE_PROTOCOL } from '../../../hearsay/src/replication/overlay/protocol/plumtree/protocol.ts'
 import { REPAIR_TAGS } from '../protocols/repair/messages.ts'
 import { REPAIR_PROTOCOL } from '../protocols/repair/protocol.ts'
-import { STAR_TAGS } from '../protocols/star/messages.ts'
-import { STAR_PROTOCOL } from '../protocols/star/protocol.ts'
+import { STAR_PROTOCOL, STAR_TAGS } from '../protocols/star/protocol.ts'
 import { readPeerMessage, writePeerMessage } from './peer-wire.ts'
 
 const uint = fc.nat({ max: Number.MAX_SAFE_INTEGER })

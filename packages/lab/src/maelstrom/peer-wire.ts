@@ -12,8 +12,7 @@ import {
 import * as v from 'valibot'
 import { REPAIR_TAGS, type RepairMessage } from '../protocols/repair/messages.ts'
 import { REPAIR_PROTOCOL } from '../protocols/repair/protocol.ts'
-import { type StarMessage, STAR_TAGS } from '../protocols/star/messages.ts'
-import { STAR_PROTOCOL } from '../protocols/star/protocol.ts'
+import { STAR_PROTOCOL, STAR_TAGS, type StarMessage } from '../protocols/star/protocol.ts'
 
 /** The maximum number of messages in one packet. */
 export const MAX_PARTS = 256

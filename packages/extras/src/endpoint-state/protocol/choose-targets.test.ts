@@ -1,7 +1,7 @@
 import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../../hearsay/src/core/env.ts'
-import { chooseTargets, type Contacts } from './choose-targets.ts'
+import { chooseTargets, type Contacts } from './endpoint-gossip.ts'
 
 const ROUNDS = 20_000
 

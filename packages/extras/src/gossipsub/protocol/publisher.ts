@@ -4,7 +4,6 @@ import { deliverMessage } from './deliver-message.ts'
 import type { LazyMesh } from './lazy-mesh.ts'
 import type { MessagePolicy } from './message-policies.ts'
 import type { MessageId, PubSubMessage } from './messages.ts'
-import { PubSubError } from './pubsub-error.ts'
 import type { GossipSubRouter } from './router.ts'
 
 /** Publishes local messages. */
@@ -92,3 +91,16 @@ export class GossipSubPublisher {
 
 /** Maximum unsubscribed topics with a fanout. */
 const MAX_FANOUTS = 4096
+
+/**
+ * Thrown when a publish or subscribe is rejected. The code is always `ERR_TOO_LARGE`: the data or the topic name
+ * exceeds the limit named in the message.
+ */
+class PubSubError extends Error {
+  readonly code = 'ERR_TOO_LARGE'
+
+  constructor(message: string) {
+    super(message)
+    this.name = 'PubSubError'
+  }
+}

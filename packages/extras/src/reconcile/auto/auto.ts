@@ -1,11 +1,10 @@
 import { FRAME_BYTES } from '../any-responder.ts'
-import type { Initiator, Difference } from '../protocol.ts'
+import { type Difference, type Initiator, ReconcileError } from '../protocol.ts'
 import { ID_BYTES } from '../items/item.ts'
 import { ListInitiator } from '../list/list.ts'
 import { RangeInitiator } from '../ranges/negentropy.ts'
 import type { CodedSet } from '../rateless/coded-set.ts'
 import { RatelessInitiator } from '../rateless/rateless.ts'
-import { ReconcileError } from '../reconcile-error.ts'
 
 /** The reconciliation method that an {@link AutoInitiator} has selected. */
 export interface MethodChoice {

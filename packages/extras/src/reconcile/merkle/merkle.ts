@@ -2,8 +2,7 @@ import { ByteReader, ByteWriter } from 'hearsay-common'
 import { DifferenceCollector } from '../difference-collector.ts'
 import type { ItemSet } from '../items/item-set.ts'
 import { ID_BYTES } from '../items/item.ts'
-import type { Responder, Initiator, Difference } from '../protocol.ts'
-import { ReconcileError } from '../reconcile-error.ts'
+import { type Difference, type Initiator, ReconcileError, type Responder } from '../protocol.ts'
 import { areEqual } from '../words.ts'
 import {
   CHILDREN,

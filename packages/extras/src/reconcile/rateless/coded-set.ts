@@ -1,7 +1,7 @@
 import { integers, resolveOptions } from 'hearsay-common'
 import { eachId, type ItemSet, type ItemWatcher } from '../items/item-set.ts'
 import { ID_BYTES } from '../items/item.ts'
-import { ReconcileError } from '../reconcile-error.ts'
+import { ReconcileError } from '../protocol.ts'
 import { CodedSymbols } from './coded-symbols.ts'
 import { SymbolHasher } from './symbol.ts'
 

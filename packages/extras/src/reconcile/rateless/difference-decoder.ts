@@ -1,4 +1,4 @@
-import { ReconcileError } from '../reconcile-error.ts'
+import { ReconcileError } from '../protocol.ts'
 import { wordsToBytes } from '../words.ts'
 import type { CodedSymbols } from './coded-symbols.ts'
 import { IndexSequence } from './index-sequence.ts'

@@ -1,6 +1,5 @@
 import { ByteReader, ByteWriter } from 'hearsay-common'
-import type { Responder, Initiator, Difference } from '../protocol.ts'
-import { ReconcileError } from '../reconcile-error.ts'
+import { type Difference, type Initiator, ReconcileError, type Responder } from '../protocol.ts'
 import { areEqual } from '../words.ts'
 import type { CodedSet } from './coded-set.ts'
 import { CodedSymbols } from './coded-symbols.ts'

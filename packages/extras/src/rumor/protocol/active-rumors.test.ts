@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { ActiveRumors, type ActiveRumor } from './active-rumors.ts'
-import { counterRule } from './stopping/counter-rule.ts'
-import { NO_END_RULE } from './stopping/no-end-rule.ts'
+import { counterRule, NO_END_RULE } from './stopping/stopping-rule.ts'
 
 function rumor(id: number, receivedIn = 0, k?: number): Pick<ActiveRumor, 'id' | 'hops' | 'receivedIn' | 'interest'> {
   const rule = k === undefined ? NO_END_RULE : counterRule(k, true)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Cycles } from './cycles.ts'
+import { Cycles } from './rumor.ts'
 
 describe('Cycles', () => {
   it('counts cycles from the phase offset', () => {

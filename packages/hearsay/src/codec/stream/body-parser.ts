@@ -1,5 +1,5 @@
 import { WireError } from 'hearsay-common'
-import { MAX_ITEMS, type MsgpackReader } from 'hearsay-common/msgpack'
+import { type GoCodec, MAX_ITEMS, MsgpackReader, ObjectScanner } from 'hearsay-common/msgpack'
 import type { Message } from '../../core/message.ts'
 import { type MemberRecord, type PushPull, type PushPullReply, SWIM_TAGS } from '../../membership/swim/messages.ts'
 import {
@@ -11,7 +11,42 @@ import {
 } from '../memberlist/bodies.ts'
 import { type MessageReader, withCluster } from '../memberlist/message-reader.ts'
 import type { StreamBuffer } from './stream-buffer.ts'
-import { ValueReader } from './value-reader.ts'
+
+/** Far larger than any legitimate header or row. */
+const MAX_OBJECT = 1_048_576
+
+/** Reads msgpack values from a stream as each one becomes complete. Incomplete values are scanned only once. */
+class ValueReader {
+  readonly #source: StreamBuffer
+  readonly #reader = new MsgpackReader()
+  #scanner: ObjectScanner | undefined
+
+  constructor(source: StreamBuffer) {
+    this.#source = source
+  }
+
+  /**
+   * Returns the next value, or `undefined` if it is not complete yet.
+   * @throws WireError if the value is malformed or larger than `limit` bytes
+   */
+  read<T extends object>(codec: GoCodec<T>, limit: number = MAX_OBJECT): T | undefined {
+    return this.readWith((reader) => codec.read(reader), limit)
+  }
+
+  /** Like {@link read}, but decodes with a function instead of a codec. */
+  readWith<T>(read: (reader: MsgpackReader) => T, limit: number = MAX_OBJECT): T | undefined {
+    const source = this.#source
+    this.#scanner ??= new ObjectScanner(source.at)
+    const isComplete = this.#scanner.scan(source.bytes, source.length)
+    if (this.#scanner.at - source.at > limit)
+      throw new WireError('ERR_TOO_LARGE', `value exceeds the limit of ${limit} bytes`)
+    if (!isComplete) return undefined
+    const start = source.at
+    source.at = this.#scanner.at
+    this.#scanner = undefined
+    return read(this.#reader.reset(source.bytes, start, source.at))
+  }
+}
 
 /** The maximum size of user state, a user message or a compressed message, in bytes. */
 export const MAX_USER_BYTES = 20_971_520

@@ -6,9 +6,8 @@ import {
   heartbeatSettings,
 } from '../../membership/detection/phi/evidence/options.ts'
 import { SuspicionForwarder } from '../../membership/detection/phi/evidence/suspicion-forwarder.ts'
-import type { AccrualEvent } from '../../membership/detection/phi/heartbeats/events.ts'
+import { type AccrualEvent, HEARTBEAT_PROTOCOL } from '../../membership/detection/phi/heartbeats/protocol.ts'
 import { Heartbeats } from '../../membership/detection/phi/heartbeats/heartbeats.ts'
-import { HEARTBEAT_PROTOCOL } from '../../membership/detection/phi/heartbeats/protocol.ts'
 import type { MountedProtocol, Plugin, PluginContext } from '../../node/plugin.ts'
 
 /** The options of `createNode()` that configure {@link accrual}. */

@@ -1,4 +1,4 @@
-import { badOption, BoundedMap, checkString, errorMessage, HearsayError } from 'hearsay-common'
+import { badOption, BoundedMap, checkString, errorMessage, hashText, HearsayError } from 'hearsay-common'
 import { type ReadyCheck, Waiters, withWaitLimits } from 'hearsay-common/io'
 import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
 import { type Codec, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
@@ -17,11 +17,35 @@ import {
   unpackValue,
 } from './dependencies.ts'
 import { Entries, type Load, type Loaded } from './entries.ts'
-import { InvalidationTimes } from './invalidation-times.ts'
 import { Leases } from './leases.ts'
 import { checkKey, checkWrapOptions } from './options.ts'
 import type { Invalidation } from './protocol/messages.ts'
 import { RedisLevel } from './redis-level.ts'
+
+const BUCKETS = 1024
+
+/** Remembers when keys and tags were last invalidated, in constant space. A hash collision only makes a time later. */
+export class InvalidationTimes {
+  readonly #buckets = new Float64Array(BUCKETS)
+  #everythingAt: number
+
+  constructor(openedAt: number) {
+    this.#everythingAt = openedAt
+  }
+
+  record(items: readonly Pick<Invalidation, 'scope' | 'target'>[], now: number): void {
+    for (const { scope, target } of items) {
+      if (scope === 'key' || scope === 'tag') this.#buckets[hashText(target) & (BUCKETS - 1)] = now
+      else this.#everythingAt = now
+    }
+  }
+
+  /** Returns a time after which no invalidation of an entry has been applied. */
+  latest(key: string, tags: readonly string[]): number {
+    const times = [key, ...tags].map((text) => this.#buckets[hashText(text) & (BUCKETS - 1)] as number)
+    return Math.max(this.#everythingAt, ...times)
+  }
+}
 
 const READY_POLL_MS = 50
 const DEFAULT_ENTRIES = 10_000

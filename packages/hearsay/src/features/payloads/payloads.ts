@@ -11,24 +11,26 @@ import {
 } from 'hearsay-common'
 import type { WaitOptions } from 'hearsay-common/io'
 import { sha256 } from '../../core/sha256.ts'
+import type { Host } from '../../host/host.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { guarded, nameOf } from '../../plugin-api/context.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
-import { Operation } from './operation.ts'
 import { rendezvous } from '../../replication/rendezvous/index.ts'
+import { withChunkBuffer } from './chunk-buffers.ts'
 import { hashChunks } from './chunk-hashes.ts'
 import { ContentSource, type TransferContext } from './content-source.ts'
 import { BytesContent, type Content } from './content.ts'
-import { copyInto } from './copy-into.ts'
 import { checkSize, Download } from './download.ts'
 import { Handover } from './handover.ts'
 import { type LocalPayload, LocalPayloads } from './local-payloads.ts'
+import { Operation } from './operation.ts'
 import { type FetchOptions, isPayloadId, MAX_PAYLOADS, type PayloadStats, type ShareOptions } from './payload-api.ts'
 import { PayloadFile } from './payload-file.ts'
+import { CHUNK_BYTES, createManifest, MAX_BYTES, payloadId } from './protocol/manifest.ts'
 import { PayloadExchange } from './protocol/payload-exchange.ts'
-import { createManifest, MAX_BYTES, payloadId } from './protocol/manifest.ts'
 import { PAYLOADS_PROTOCOL } from './protocol/protocol.ts'
 import type { SharedPayload } from './shared-payload.ts'
+import { TargetFile } from './target-file.ts'
 
 const SHARE_OPTION_RULES: Rules<ShareOptions> = { ...WAIT_RULES, onProgress: 'function' }
 /** How much is hashed again to answer one request of a leaving member, which cannot wait for a very large file. */
@@ -256,4 +258,33 @@ function isDiskFault(error: unknown): boolean {
 
 function checkPath(path: string): void {
   if (checkString('a path', path) === '') throw badOption('the path is empty')
+}
+
+/**
+ * Copies a payload that this node already has to another file. Does nothing if `path` is the shared file itself.
+ *
+ * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE`, `ERR_FILE`, or the error that canceled the operation.
+ */
+async function copyInto(
+  host: Host,
+  path: string,
+  { id, content }: LocalPayload,
+  operation: Operation,
+  { onProgress }: FetchOptions,
+): Promise<void> {
+  if (await content.isAt(path)) return
+  const { size } = content
+  const target = new TargetFile(host, path, { id, size }, operation)
+  try {
+    await target.begin()
+    for (let bytes = 0; bytes < size; bytes += CHUNK_BYTES) {
+      operation.throwIfFailed()
+      const chunk = bytes / CHUNK_BYTES
+      await withChunkBuffer(async (buffer) => target.write(chunk, await content.read(chunk, buffer)))
+      onProgress?.({ size, bytes: Math.min(size, bytes + CHUNK_BYTES), fetched: 0 })
+    }
+    await target.finish()
+  } finally {
+    await target.close()
+  }
 }

@@ -5,7 +5,6 @@ import { type CoordinateRejectedEvent, Coordinates } from '../../membership/coor
 import { SERF_TAGS, type UserEvent } from '../../membership/serf/messages.ts'
 import { MAX_NAME_BYTES } from '../../membership/swim/limits.ts'
 import type { Plugin, PluginContext } from '../../node/plugin.ts'
-import { deliveryLog } from './delivery-log.ts'
 import { EventSender } from './event-sender.ts'
 import { NameConflicts } from './name-conflicts.ts'
 import { queryEngine } from './query-engine.ts'
@@ -13,7 +12,6 @@ import type { RemoveOptions, SendOptions, SendResult, SerfApi, SerfPluginEvent, 
 
 export type * from './query-api.ts'
 export type * from './serf-api.ts'
-export { deliveryLog } from './delivery-log.ts'
 export { QueryEngine, queryEngine } from './query-engine.ts'
 export { validateQueryOptions } from './query-options.ts'
 export { RunningQuery } from './running-query.ts'
@@ -131,4 +129,15 @@ function assertSerf(context: PluginContext, feature: string): void {
   context.assertOpen()
   if (context.settings.dialect === 'serf') return
   throw new HearsayError('ERR_UNSUPPORTED', `cannot use ${feature} in a plain memberlist cluster: use the serf dialect`)
+}
+
+/** Records user events before they are delivered, so that a node that crashes does not deliver them again. */
+export interface DeliveryLog {
+  /** Calls `deliver` once the event's Lamport time has been recorded. Events are delivered in the order of the calls. */
+  record: (ltime: number, deliver: () => void) => void
+}
+
+/** The internal plugin through which the `snapshot` plugin records the events of the `serf` plugin. */
+export function deliveryLog(): Plugin<DeliveryLog> {
+  return { name: 'delivery-log', isInternal: true, setup: () => ({ record: (_ltime, deliver) => deliver() }) }
 }

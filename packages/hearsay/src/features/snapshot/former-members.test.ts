@@ -1,6 +1,6 @@
 import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { FormerMembers } from './former-members.ts'
+import { FormerMembers } from './snapshot.ts'
 
 const ADDRESSES = ['a:1', 'b:1', 'c:1', 'd:1', 'e:1']
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { NODE_FILES } from 'hearsay-common/node'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { readSnapshot } from './read-snapshot.ts'
+import { readSnapshot } from './snapshot.ts'
 import { SnapshotFile } from './snapshot-file.ts'
 
 let folder = ''

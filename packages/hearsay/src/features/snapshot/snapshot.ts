@@ -1,14 +1,81 @@
-import type { NodeWarning } from 'hearsay-common'
-import { fileError } from 'hearsay-common/io'
+import { HearsayError, type NodeWarning, shuffle } from 'hearsay-common'
+import { assertRegularFile, fileError, type FileSystem } from 'hearsay-common/io'
 import { maxLamportTime } from '../../core/lamport-clock.ts'
 import type { SerfMember } from '../../membership/serf/events.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { restartIntent } from '../../plugin-api/restart-intent.ts'
 import { deliveryLog } from '../serf/index.ts'
-import { FormerMembers } from './former-members.ts'
-import { readSnapshot } from './read-snapshot.ts'
 import { SnapshotFile } from './snapshot-file.ts'
-import { CLOCKS, type ClockName, SnapshotState } from './snapshot-state.ts'
+import { type ClockName, CLOCKS, SnapshotState } from './snapshot-state.ts'
+
+/** Enough for half a million members, while a wrong path cannot exhaust memory. */
+const MAX_BYTES = 64 << 20
+
+/**
+ * Reads a snapshot file, skipping invalid lines and an incomplete last line. Returns an empty state if the file does
+ * not exist.
+ * @throws {HearsayError} `ERR_CORRUPT` if the file is not a snapshot, in which case it must not be overwritten. File
+ *   system errors are passed through.
+ */
+export function readSnapshot(files: FileSystem, path: string, rejoins: boolean): SnapshotState {
+  const state = new SnapshotState(rejoins)
+  const lines = readText(files, path).split('\n')
+  lines.pop() // empty or incomplete
+  const written = lines.filter((line) => line.replaceAll('\0', '').trim() !== '') // a power failure can leave zero bytes
+  const read = written.filter((line) => state.apply(line))
+  if (written.length > 0 && read.length === 0) throw notASnapshot(path, 'it contains no snapshot records')
+  state.hasLeft = false // the leave applied to the previous instance
+  return state
+}
+
+function readText(files: FileSystem, path: string): string {
+  const status = files.statSync(path)
+  assertRegularFile(status, path)
+  const size = status?.size
+  if (size === undefined) return ''
+  if (size > MAX_BYTES) throw notASnapshot(path, `it is ${size} bytes, the limit is ${MAX_BYTES}`)
+  return new TextDecoder().decode(files.readFileSync(path))
+}
+
+function notASnapshot(path: string, reason: string): HearsayError {
+  const advice = 'the file will not be written: remove it, or choose another path'
+  return new HearsayError('ERR_CORRUPT', `${path} is not a snapshot: ${reason}; ${advice}`)
+}
+
+/** The number of addresses that an isolated node tries at a time. */
+const BATCH_SIZE = 3
+
+/**
+ * The addresses of the members that a node knew before it restarted. While the node is alone, it cycles through them a
+ * few at a time. Once it has joined, it tries each missing address once more, because a cluster that restarted all at
+ * once may have re-formed as separate groups.
+ */
+export class FormerMembers {
+  #addresses: readonly string[]
+
+  /** @param random - Returns 32 random bits. */
+  constructor(addresses: Iterable<string>, random: () => number) {
+    const shuffled = [...addresses]
+    shuffle(shuffled, random) // so that nodes restarting together do not all contact the same members
+    this.#addresses = shuffled
+  }
+
+  get isEmpty(): boolean {
+    return this.#addresses.length === 0
+  }
+
+  /**
+   * Returns the addresses to try next.
+   * @param live - The addresses of the live members, or `undefined` if the node is alone.
+   */
+  next(live: ReadonlySet<string> | undefined): readonly string[] {
+    const remaining = this.#addresses.filter((address) => live?.has(address) !== true)
+    const batch = remaining.slice(0, live === undefined ? BATCH_SIZE : 1)
+    const rest = remaining.slice(batch.length)
+    this.#addresses = live === undefined ? [...rest, ...batch] : rest
+    return batch
+  }
+}
 
 /** The number of members from earlier runs that stay in the file although this instance has not seen them. */
 const MAX_UNCONFIRMED = 1000

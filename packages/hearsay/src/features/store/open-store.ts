@@ -1,12 +1,13 @@
 import { badOption, DecodeError, HearsayError, sameBytes } from 'hearsay-common'
 import { Waiters } from 'hearsay-common/io'
+import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { UnconfirmedState } from '../../node/leave.ts'
+import type { PluginContext } from '../../node/plugin.ts'
 import { encodeValue } from '../../plugin-api/codec.ts'
 import { type Context, nameOf } from '../../plugin-api/context.ts'
 import { Turn } from '../../plugin-api/turn.ts'
-import type { PartitionApi } from '../partition/index.ts'
-import { AsyncStorageAdapter } from './async-storage-adapter.ts'
+import { mayWrite, type Partition, type PartitionApi, type PartitionPolicy } from '../partition/index.ts'
 import type { HandoverResult } from './protocol/handover.ts'
 import type { MultiplexedStore } from './protocol/multiplexed-store.ts'
 import type { ReplicaDifference } from './protocol/replica/comparison.ts'
@@ -19,7 +20,6 @@ import { encodedPolicies, storedEntry } from './store-codec.ts'
 import { comparisonInfo } from './store-info.ts'
 import { incompleteFinding, unconfirmedOnDisk, unconfirmedQuarantine, unconfirmedStore } from './store-reports.ts'
 import type { ValidatedStoreOptions } from './validate-options.ts'
-import { allowsWrites, assertMayWrite } from './write-policy.ts'
 
 /** The default of `WriteAckOptions.timeoutMs`. */
 const REPLICATION_TIMEOUT_MS = 30_000
@@ -389,4 +389,64 @@ function translated(error: unknown): unknown {
     return new HearsayError('ERR_BAD_OPTION', `invalid session token: ${error.message}`, { cause: error })
   if (error instanceof RangeError) return new HearsayError('ERR_BAD_OPTION', error.message, { cause: error })
   return error
+}
+
+/** Returns whether a store's policy allows writes. Any policy other than `'serve'` also requires that the node may write. */
+function allowsWrites(
+  policy: PartitionPolicy<string>,
+  partition: Pick<Partition, 'mayWrite' | 'view'> | undefined,
+): boolean {
+  return policy === 'serve' || partition === undefined || (partition.mayWrite && mayWrite(policy, partition.view))
+}
+
+/**
+ * Throws unless the store's partition policy allows writes.
+ * @throws {HearsayError} `ERR_READ_ONLY_PARTITION`.
+ */
+function assertMayWrite(
+  store: string,
+  policy: PartitionPolicy<string>,
+  partition: Pick<Partition, 'mayWrite' | 'view'> | undefined,
+): void {
+  if (partition === undefined || allowsWrites(policy, partition)) return
+  const { view } = partition
+  const where =
+    view.quorumStatus === 'forming'
+      ? 'the cluster has not agreed on its members'
+      : `quorum status: ${view.quorumStatus}`
+  const missing = view.missing.length > 0 ? `, missing: ${view.missing.toSorted().join(', ')}` : ''
+  const message = `store "${store}" is read-only on this node (${where}${missing})`
+  throw new HearsayError('ERR_READ_ONLY_PARTITION', message)
+}
+
+/** Wraps a storage so that its asynchronous `onDurable` callbacks run as inputs to the node, as timers do. */
+class AsyncStorageAdapter implements RecordStorage {
+  readonly #storage: RecordStorage
+  readonly #context: Pick<PluginContext, 'run'>
+  #isDetached = false
+
+  constructor(storage: RecordStorage, context: Pick<PluginContext, 'run'>) {
+    this.#storage = storage
+    this.#context = context
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return this.#storage.get(key)
+  }
+
+  entries(from: string): Iterable<readonly [key: string, record: Uint8Array]> {
+    return this.#storage.entries(from)
+  }
+
+  write(batch: readonly StorageWrite[], onDurable: () => void): void {
+    if (this.#isDetached) return
+    let isWriting = true
+    this.#storage.write(batch, () => (isWriting ? onDurable() : this.#context.run(onDurable)))
+    isWriting = false
+  }
+
+  /** Ignores further writes and never acknowledges them. Callbacks of the last flush may still attempt some. */
+  detach(): void {
+    this.#isDetached = true
+  }
 }

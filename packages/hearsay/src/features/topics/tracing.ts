@@ -3,8 +3,7 @@ import type { PeerId } from '../../core/env.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { parseMessageId } from './message-id.ts'
 import type { MessageId } from './protocol/tracing/arrival-log.ts'
-import type { TracedArrival, TracedEvent } from './protocol/tracing/events.ts'
-import { TRACE_PROTOCOL } from './protocol/tracing/protocol.ts'
+import { TRACE_PROTOCOL, type TracedArrival, type TracedEvent } from './protocol/tracing/protocol.ts'
 import { Tracer } from './protocol/tracing/tracer.ts'
 
 /** Options for `node.trace()`. */

@@ -3,7 +3,7 @@ import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { checkCoordinates } from '../../../../../test/vectors/check-coordinate-vectors.ts'
 import { type Coordinate, distance, isValidCoordinate, origin } from './coordinate.ts'
-import { LatencyFilter } from './latency-filter.ts'
+import { LatencyFilter } from './coordinates.ts'
 import { Vivaldi } from './vivaldi.ts'
 
 function node(seed: number): Vivaldi {

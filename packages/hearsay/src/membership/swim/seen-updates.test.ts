@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { SeenUpdates } from './seen-updates.ts'
+import { SeenUpdates } from './shared-member-table.ts'
 
 describe('SeenUpdates', () => {
   it('remembers added updates', () => {

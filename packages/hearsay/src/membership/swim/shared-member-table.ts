@@ -1,13 +1,40 @@
-import { Permutation, randomInt } from 'hearsay-common'
+import { Bitset, Permutation, randomInt } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { MemberView } from '../../core/ports.ts'
 import type { MemberBase } from './member-base.ts'
 import { type Members, NO_ROW, type Row } from './members.ts'
 import type { Dead, MemberState, Suspect, Versions } from './messages.ts'
 import { RowChanges } from './row-changes.ts'
-import { SeenUpdates } from './seen-updates.ts'
 import { changedViews } from './shared-views.ts'
 import type { Suspicion } from './suspicion.ts'
+
+/** The number of updates tracked. */
+const CAPACITY = 1 << 13
+
+/**
+ * Tracks which recent updates a simulated node has seen, with one bit each. Each update arrives about twenty times, and
+ * these duplicates dominate the work of a large cluster while members fail.
+ */
+export class SeenUpdates {
+  readonly #bits = new Bitset(256)
+  /** The number of the oldest tracked update. */
+  #first = 0
+
+  has(number: number): boolean {
+    return number >= this.#first && this.#bits.has(number - this.#first)
+  }
+
+  add(number: number): void {
+    if (number >= this.#first + CAPACITY) this.clear(number)
+    if (number >= this.#first) this.#bits.add(number - this.#first)
+  }
+
+  /** Clears the set and starts tracking at update number `first`. */
+  clear(first: number = this.#first): void {
+    this.#bits.clear()
+    this.#first = first
+  }
+}
 
 /** The rarely changing fields of a member, stored only if they differ from the base. */
 interface Identity {

@@ -6,8 +6,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { createNode } from '../create-node.ts'
 import { checkNodeOptions } from '../options.ts'
-import { parseSeedSource } from './parse-seed.ts'
-import { ProgramSeedSource } from './program-seed-source.ts'
+import { parseSeedSource, ProgramSeedSource } from './parse-seed.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'hearsay-discovery-'))
 const path = join(folder, 'seeds')

@@ -2,7 +2,7 @@ import { Resolver } from 'node:dns/promises'
 import type { Answer } from 'dns-packet'
 import { describe, expect, it } from 'vitest'
 import { DnsServer } from '../../../../../test/support/dns-server.ts'
-import { SrvRecords } from './srv-records.ts'
+import { SrvRecords } from './parse-seed.ts'
 
 const NAME = '_gossip._tcp.example.com'
 

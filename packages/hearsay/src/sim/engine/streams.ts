@@ -4,7 +4,6 @@ import type { Message, StreamRequest } from '../../core/message.ts'
 import { RETRANSMIT_MS } from '../network/network.ts'
 import { TRACE } from '../trace/recorder.ts'
 import { EVENT, PARKED, msToTicks, TICKS_PER_MS } from './event-kind.ts'
-import type { Exchange, Leg } from './exchange.ts'
 import type { SendOrdinals } from './send-ordinals.ts'
 import type { SimNode } from './sim-node.ts'
 import type { World } from './world.ts'
@@ -308,3 +307,31 @@ function expectsReply(message: StreamRequest): boolean {
 
 /** At this number of pending requests, a node discards those that their dialers have abandoned. */
 const MAX_PENDING_REQUESTS = 32
+
+/** A phase of a stream exchange. Each leg is one simulation event. */
+export type Leg = 'connect' | 'request' | 'waiting' | 'reply' | 'refused' | 'reset'
+
+/** A simulated stream: a request and an optional reply. */
+export interface Exchange {
+  readonly id: number
+  readonly from: number
+  readonly to: number
+  /** The acceptor's process count when the connection was established, used to detect restarts. */
+  toProcess: number
+  readonly request: Message
+  readonly requestSize: number
+  readonly wantsReply: boolean
+  leg: Leg
+  /** The tick at which the current leg started. */
+  sentTick: number
+  /** Whether the dialer is still waiting for the outcome. */
+  isOpen: boolean
+  /** Whether the current leg has reached the remote machine. Its process may not have read it yet. */
+  isReceived: boolean
+  /** The handle of the timeout event. */
+  timeout: number
+  reply: Message | undefined
+  replySize: number
+  /** The next retransmission delay while the path is partitioned. */
+  retryMs: number
+}

@@ -1,9 +1,10 @@
+import { randomFloat } from 'hearsay-common'
 import type { LayerFactory } from '../engine/sim-node.ts'
 import type { Simulation } from '../engine/simulation.ts'
+import { EventTap } from './event-tap.ts'
+import { faultRandom } from './fault-random.ts'
 import type { Fault, FaultSchedule } from './fault.ts'
 import { injectFault } from './inject-fault.ts'
-import { repeat } from './repeat.ts'
-import { EventTap } from './event-tap.ts'
 
 /** Options for {@link applySchedule}. */
 export interface ApplyOptions {
@@ -37,4 +38,23 @@ function begin(sim: Simulation, fault: Fault, { restart, onBegin }: ApplyOptions
   const undo = injectFault(sim, now, restart)
   if ('durationMs' in now && now.durationMs !== undefined) sim.at(sim.now + now.durationMs, undo)
   onBegin?.(now)
+}
+
+/** Calls `begin` now, and again for each repetition of the fault. */
+function repeat(sim: Simulation, fault: Fault, begin: () => void): void {
+  const { every } = fault
+  begin()
+  if (every === undefined) return
+  const { periodMs, jitterMs = 0, times = Number.POSITIVE_INFINITY, untilMs = Number.POSITIVE_INFINITY } = every
+  const first = sim.now
+  const plan = (done: number): void => {
+    const lateMs = jitterMs * randomFloat(faultRandom(sim, fault, done))
+    const at = first + done * periodMs + lateMs
+    if (done >= times || at > untilMs) return
+    sim.at(at, () => {
+      begin()
+      plan(done + 1)
+    })
+  }
+  plan(1)
 }

@@ -1,9 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { toJsonLines } from './json-lines.ts'
-import { Recorder, TRACE, type TraceMode } from './recorder.ts'
+import { Recorder, TRACE, TraceHash, type TraceMode } from './recorder.ts'
 import { TRACE_KINDS, type TraceEntry } from './trace-entry.ts'
-import { TraceHash } from './trace-hash.ts'
 
 type Row = readonly [tick: number, kind: number, node: number, peer: number, tag: number, size: number]
 

@@ -1,12 +1,10 @@
 import { stripVTControlCharacters } from 'node:util'
 import { describe, expect, it } from 'vitest'
-import type { Experiment, ExperimentRun, RunProgress } from '../../experiments/index.ts'
-import { runExperiments } from '../../experiments/index.ts'
+import { type Experiment, type ExperimentRun, runExperiments, type RunProgress } from '../../experiments/index.ts'
 import { Output } from '../../../../agent/src/cli/output/output.ts'
-import { chooseExperiments } from './choose-experiments.ts'
+import { chooseExperiments, createProgressListener } from './run-experiments.ts'
 import { runJson } from './result-json.ts'
 import { printResults } from './result-table.ts'
-import { createProgressListener } from './run-experiments.ts'
 
 function experimentOf(id: string, value = 2): Experiment {
   const claim = {

@@ -9,17 +9,18 @@ import {
   ProgressBar,
   untilInterrupted,
 } from 'hearsay-agent/internal'
+import { nearest } from 'hearsay-common'
 import { ExperimentPool } from '../../experiments/experiment-pool.ts'
 import {
+  allPassed,
+  type Experiment,
   type ExperimentRun,
   experiments,
-  allPassed,
   runExperiments,
   type RunProgress,
 } from '../../experiments/index.ts'
-import type { ExperimentRunOptions } from './command-options.ts'
 import { createReportDirectory, writeOutput } from '../sim/files.ts'
-import { chooseExperiments } from './choose-experiments.ts'
+import type { ExperimentRunOptions } from './command-options.ts'
 import { runJson } from './result-json.ts'
 import { printResults } from './result-table.ts'
 
@@ -93,4 +94,32 @@ function throwIfUnsuccessful(run: ExperimentRun): void {
     throw new CliError(EXIT.interrupted, `interrupted; finished experiments: ${run.results.length}`)
   }
   if (!allPassed(run)) throw new CliError(EXIT.failed, 'at least one claim or experiment failed')
+}
+
+/**
+ * Returns the requested experiments in command-line order, without duplicates.
+ *
+ * @throws CliError if no experiment was requested, or an id is unknown.
+ */
+export function chooseExperiments(
+  all: readonly Experiment[],
+  ids: readonly string[],
+  wantsAll: boolean,
+): readonly Experiment[] {
+  if (wantsAll && ids.length > 0) throw new CliError(EXIT.usage, 'specify either experiment ids or --all, not both')
+  if (wantsAll) return all
+  if (ids.length === 0) {
+    throw new CliError(EXIT.usage, 'specify experiment ids or --all; "hearsay-lab experiment list" shows the ids')
+  }
+  return [...new Set(ids)].map((id) => find(all, id))
+}
+
+function find(all: readonly Experiment[], id: string): Experiment {
+  const found = all.find((experiment) => experiment.id === id)
+  if (found !== undefined) return found
+  const guess = nearest(
+    id,
+    all.map((experiment) => experiment.id),
+  )
+  throw new CliError(EXIT.usage, `unknown experiment "${id}"${guess === undefined ? '' : `; did you mean "${guess}"?`}`)
 }

@@ -7,15 +7,41 @@ import { createScenarioReplay, type ScenarioEnd } from '../../experiments/scenar
 import type { ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
 import type { Scenario } from '../../experiments/scenario/scenario.ts'
 import { shrinkScenario } from '../../experiments/scenario/shrink-scenario.ts'
-import { checkRun } from '../../playground/index.ts'
+import { checkRun, Playground, type Run } from '../../playground/index.ts'
 import { checkDeterminism } from './check-determinism.ts'
 import { codeVersion } from './code-version.ts'
 import { readInput, asUsageError, writeOutput } from './files.ts'
 import { assertFits } from './memory.ts'
-import { runPlaygroundFile } from './run-playground-file.ts'
 import { printRun } from './run-report.ts'
 import { writeTrace } from './trace-file.ts'
 import { withProgress } from './with-progress.ts'
+
+const SUPPORTED = ['seed', 'json']
+
+/** Runs a file that the playground has exported, and prints what the page shows at its end. @throws CliError */
+async function runPlaygroundFile(output: Output, run: Run, options: { readonly seed?: number }): Promise<void> {
+  const flag = Object.keys(options).find((key) => !SUPPORTED.includes(key))
+  if (flag !== undefined) {
+    const name = flag.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+    throw new CliError(
+      EXIT.usage,
+      `--${name} needs a scenario without "protocol"; a playground run takes only --seed and --json`,
+    )
+  }
+  const playground = await Playground.start({ ...run, seed: options.seed ?? run.seed })
+  await withProgress(({ signal, progress }) => playground.seek(run.durationMs, { signal, onProgress: progress }))
+  const { nowMs, traceHash, counters, log, curves } = playground.frame()
+  if (output.mode === 'json')
+    return output.json({ schema: 1, run: playground.run, traceHash, atMs: nowMs, counters, log, curves })
+  output.rows(
+    ['NAME', 'VALUE'],
+    [
+      ['virtual time', `${nowMs / 1000} s`],
+      ...counters.map(({ label, value, unit }) => [label.toLowerCase(), `${Number(value.toFixed(2))} ${unit}`]),
+      ['trace hash', traceHash],
+    ],
+  )
+}
 
 /** Options of `hearsay-lab sim run`. */
 export interface SimRunOptions {

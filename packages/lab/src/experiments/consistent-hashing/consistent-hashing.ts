@@ -1,10 +1,59 @@
-import { Rng } from 'hearsay-common'
+import { encodeUtf8, Rng, SipHash } from 'hearsay-common'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { maxOf, meanOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
-import { jumpHash } from './jump-hash.ts'
 import { KargerRing } from './karger-ring.ts'
-import { maglevTable, preferenceOf } from './maglev.ts'
+
+/** The key of go-maglev, whose tables are the test vectors. */
+const HASH = new SipHash(Uint8Array.of(0xbe, 0xba, 0xfe, 0xca, 0xef, 0xbe, 0xad, 0xde, 0, 0, 0, 0, 0, 0, 0, 0))
+
+/** The order in which a backend prefers the slots: `offset`, `offset + skip`, and so on. */
+export interface Preference {
+  readonly offset: number
+  readonly skip: number
+}
+
+/** Returns the preference of a backend in a table whose size is a prime. */
+export function preferenceOf(name: string, size: number): Preference {
+  const [low, high] = HASH.hash64(encodeUtf8(name))
+  return { offset: high % size, skip: (low % (size - 1)) + 1 }
+}
+
+/**
+ * Returns the index of the backend in each slot (Eisenbud et al., 2016). The backends take turns to claim their next
+ * free slot. A backend without a preference has failed; at least one must be left.
+ */
+export function maglevTable(backends: readonly (Preference | undefined)[], size: number): Int16Array {
+  const table = new Int16Array(size).fill(-1)
+  const turns = backends.flatMap((backend, index) =>
+    backend ? [{ index, slot: backend.offset, skip: backend.skip }] : [],
+  )
+  for (let filled = 0; filled < size; filled++) {
+    const turn = turns[filled % turns.length] as (typeof turns)[number]
+    while (table[turn.slot] !== -1) turn.slot = (turn.slot + turn.skip) % size
+    table[turn.slot] = turn.index
+  }
+  return table
+}
+
+/** The multiplier of the paper's 64-bit generator, 2862933555777941757, in two words. */
+const HIGH = 0x27bb2ee6
+const LOW = 0x87b0b0fd
+
+/**
+ * Returns the bucket of a 64-bit key, from 0 to `buckets - 1` (Lamping and Veach, 2014). The key is two unsigned words,
+ * because BigInt arithmetic would make the comparison of speeds unfair.
+ */
+export function jumpHash(keyHigh: number, keyLow: number, buckets: number): number {
+  let [high, low, bucket] = [keyHigh, keyLow, 0]
+  for (let next = 0; next < buckets; next = Math.floor((bucket + 1) * (0x80000000 / ((high >>> 1) + 1)))) {
+    bucket = next
+    const carry = Math.floor(((low >>> 16) * LOW + Math.floor(((low & 0xffff) * LOW + 1) / 0x10000)) / 0x10000)
+    high = (Math.imul(high, LOW) + Math.imul(low, HIGH) + carry) >>> 0
+    low = (Math.imul(low, LOW) + 1) >>> 0
+  }
+  return bucket
+}
 
 /** The standard deviation of a node's load, by points per node, from Lamping and Veach. */
 const DEVIATIONS = { 1: 0.9979, 10: 0.3152, 100: 0.0997, 1000: 0.0316 }

@@ -1,10 +1,40 @@
-import { Rng } from 'hearsay-common'
-import { DIMENSIONS } from 'hearsay/unstable'
+import type { Coordinate } from 'hearsay'
+import { randomInt, Rng } from 'hearsay-common'
+import { DIMENSIONS, distance, origin, Vivaldi } from 'hearsay/unstable'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { quantile, proportionOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
-import { errorsOf, settle } from './settle.ts'
-import { circle, grid, type RttMatrix, line, scattered, split } from './topologies.ts'
+import { circle, grid, line, type RttMatrix, scattered, split } from './topologies.ts'
+
+const CYCLES = 1000
+
+/**
+ * Runs Vivaldi and returns the coordinates. In each cycle every node measures a random node, unless it picks itself.
+ */
+function settle(truth: RttMatrix, dimensions: number, random: () => number): readonly Coordinate[] {
+  const nodes = truth.map(() => new Vivaldi(random, origin(dimensions)))
+  for (let cycle = 0; cycle < CYCLES; cycle++) {
+    for (const [i, node] of nodes.entries()) {
+      const j = randomInt(random, nodes.length)
+      if (j !== i) node.update((nodes[j] as Vivaldi).coordinate, truth[i]?.[j] as number)
+    }
+  }
+  return nodes.map(({ coordinate }) => coordinate)
+}
+
+/** Returns the mean and maximum relative error of the estimates for all pairs. */
+function errorsOf(
+  truth: RttMatrix,
+  coordinates: readonly Coordinate[],
+): { readonly mean: number; readonly max: number } {
+  const errors = coordinates.flatMap((from, i) =>
+    coordinates.slice(i + 1).map((to, k) => {
+      const rtt = truth[i]?.[i + 1 + k] as number
+      return Math.abs(distance(from, to) - rtt) / rtt
+    }),
+  )
+  return { mean: errors.reduce((sum, error) => sum + error, 0) / errors.length, max: Math.max(...errors) }
+}
 
 const SEEDS = 100
 const RADIUS = 0.1

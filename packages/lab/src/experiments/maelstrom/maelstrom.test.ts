@@ -2,10 +2,9 @@ import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../../hearsay/src/core/env.ts'
 import { runBroadcast } from './broadcast-run.ts'
 import { FloodNode } from './flood-node.ts'
-import { maelstrom } from './maelstrom.ts'
+import { grid, line, maelstrom, type Topology, total, tree4 } from './maelstrom.ts'
 import { ProductionNode } from './production-node.ts'
 import { StableLatency } from './stable-latency.ts'
-import { grid, line, type Topology, total, tree4 } from './topologies.ts'
 
 function linksOf(topology: Topology, size: number): number {
   return (

@@ -7,11 +7,10 @@ import {
   type RumorMessage,
   type RumorOptions,
 } from 'hearsay-extras/unstable'
-import type { DeliveredEvent, Env, PeerId, PeerSampler } from 'hearsay/core'
+import { type Channel, type DeliveredEvent, type Env, type PeerId, type PeerSampler, WrappedEnv } from 'hearsay/core'
 import { type Latency, type Simulation, UniformSampler } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { rumorSize } from './rumor-size.ts'
-import { TappedEnv } from './tapped-env.ts'
 import { type ReceiveListener, WatchedRumor } from './watched-rumor.ts'
 
 /** Creates the sampler from which a node chooses the peers to call. */
@@ -196,4 +195,21 @@ export function uniformSampler(env: Env, nodes: number): PeerSampler {
       return (sampled < env.self ? sampled : sampled + 1) as PeerId
     },
   })
+}
+
+/** Inspects an outgoing rumor message and returns whether to send it. */
+export type Tap = (message: RumorMessage) => boolean
+
+/** An environment that passes each outgoing message through a {@link Tap}. */
+class TappedEnv extends WrappedEnv {
+  readonly #tap: Tap
+
+  constructor(outer: Env, tap: Tap) {
+    super(outer)
+    this.#tap = tap
+  }
+
+  override send(to: PeerId, message: RumorMessage, channel: Channel): void {
+    if (this.#tap(message)) super.send(to, message, channel)
+  }
 }

@@ -1,10 +1,9 @@
 import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import type { RunContext } from '../experiment.ts'
-import { chooseOthers } from './choose-others.ts'
+import { type Calls, chooseOthers, SynchronousSpread } from './synchronous-spread.ts'
 import { infectAndDie } from './infect-and-die.ts'
 import { pullSurvival } from './pull-survival.ts'
-import { type Calls, SynchronousSpread } from './synchronous-spread.ts'
 
 function randomOf(seed: number): () => number {
   const rng = new Rng(seed)

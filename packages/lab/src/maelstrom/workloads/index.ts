@@ -1,10 +1,51 @@
-import type { Workload, WorkloadContext } from '../workload.ts'
+import * as v from 'valibot'
+import type { Body } from '../envelope.ts'
+import { anyValue, notSupported, parseFields, type Reply, type Workload, type WorkloadContext } from '../workload.ts'
 import { BroadcastWorkload } from './broadcast.ts'
 import { CounterWorkload } from './counter.ts'
-import { EchoWorkload } from './echo.ts'
-import { GSet } from './g-set.ts'
 import { TxnRwRegister } from './txn-rw-register.ts'
-import { UniqueIds } from './unique-ids.ts'
+import { ValueSet } from './value-set.ts'
+
+const element = v.object({ element: anyValue })
+
+/**
+ * The `g-set` workload: a grow-only set CRDT (Shapiro, Preguiça, Baquero, Zawirski, INRIA RR-7506, 2011, specification
+ * 11).
+ */
+export class GSet implements Workload {
+  readonly #values = new ValueSet()
+  readonly #context: WorkloadContext
+
+  constructor(context: WorkloadContext) {
+    this.#context = context
+  }
+
+  request(body: Body): Reply {
+    if (body.type === 'read') return { type: 'read_ok', value: this.#values.list() }
+    if (body.type !== 'add') throw notSupported(body)
+    const read = parseFields(element, body)
+    this.#values.checkCapacity()
+    if (!this.#values.has(read.element)) this.#context.publish({ element: read.element })
+    return { type: 'add_ok' }
+  }
+
+  onUpdate(update: unknown): void {
+    const read = v.safeParse(element, update)
+    if (read.success) this.#values.add(read.output.element)
+  }
+}
+
+const echoRequest = v.object({ echo: anyValue })
+
+/** The `echo` workload: returns the request's value. */
+class EchoWorkload implements Workload {
+  request(body: Body): Reply {
+    if (body.type !== 'echo') throw notSupported(body)
+    return { type: 'echo_ok', echo: parseFields(echoRequest, body).echo }
+  }
+
+  onUpdate(): void {}
+}
 
 /** A supported Maelstrom workload. */
 interface WorkloadDefinition {
@@ -48,4 +89,21 @@ export const UNSUPPORTED_WORKLOADS: Readonly<Record<string, string>> = {
   kafka: 'log offsets must be unique and totally ordered; two partitioned nodes would assign the same offset',
   'txn-list-append':
     'all nodes must see the appends to a list in one final order; a late update would have to be inserted before elements that were already read',
+}
+
+/** The `unique-ids` workload: combines the node's instance id with a counter, so it needs no coordination. */
+class UniqueIds implements Workload {
+  readonly #instanceId: string
+  #last = 0
+
+  constructor({ instanceId }: WorkloadContext) {
+    this.#instanceId = instanceId
+  }
+
+  request(body: Body): Reply {
+    if (body.type !== 'generate') throw notSupported(body)
+    return { type: 'generate_ok', id: `${this.#instanceId}-${++this.#last}` }
+  }
+
+  onUpdate(): void {}
 }

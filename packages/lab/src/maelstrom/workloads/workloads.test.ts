@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import type { Json } from '../json.ts'
 import type { Workload, WorkloadContext } from '../workload.ts'
 import { CounterWorkload } from './counter.ts'
-import { GSet } from './g-set.ts'
+import { GSet } from './index.ts'
 import { TxnRwRegister } from './txn-rw-register.ts'
 
 /** One workload per node. An update reaches its own node immediately, and the others when the test delivers it. */

@@ -3,7 +3,7 @@ import type { PeerId } from '../../../../hearsay/src/core/env.ts'
 import type { DeliveredEvent } from '../../../../hearsay/src/core/ports.ts'
 import { RecordingEnv, type RecordingOptions } from '../../../../hearsay/src/core/recording-env.ts'
 import { EagerPush } from './eager-push.ts'
-import { EAGER_PUSH_TAGS, type EagerGossip } from './messages.ts'
+import { EAGER_PUSH_TAGS, type EagerGossip } from './protocol.ts'
 import { type EagerPushOptions, eagerPushOptions } from './options.ts'
 
 const PAYLOAD = Uint8Array.of(7)

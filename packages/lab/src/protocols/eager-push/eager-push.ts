@@ -1,6 +1,6 @@
 import { MessageHistory } from 'hearsay-common'
 import type { DeliveredEvent, Dissemination, Env, Layer, PeerId, PeerSampler } from 'hearsay/core'
-import { EAGER_PUSH_TAGS, type EagerGossip } from './messages.ts'
+import { EAGER_PUSH_TAGS, type EagerGossip } from './protocol.ts'
 import { type EagerPushOptions, eagerPushOptions } from './options.ts'
 
 /**

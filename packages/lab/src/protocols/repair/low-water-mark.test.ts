@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { LowWaterMark } from './low-water-mark.ts'
+import { LowWaterMark } from './repair.ts'
 
 describe('LowWaterMark', () => {
   it('is the first sequence number within the retention period, to the nearest second', () => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../../hearsay/src/core/env.ts'
 import type { NeighborEvent } from '../../../../hearsay/src/core/ports.ts'
 import { RecordingEnv } from '../../../../hearsay/src/core/recording-env.ts'
-import { STAR_TAGS } from './messages.ts'
+import { STAR_TAGS } from './protocol.ts'
 import type { StarOptions } from './options.ts'
 import { Star } from './star.ts'
 

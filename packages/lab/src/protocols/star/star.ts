@@ -1,6 +1,6 @@
 import { shuffle } from 'hearsay-common'
 import type { Env, Layer, LayerEvent, NeighborEvent, PeerId, PeerSampler } from 'hearsay/core'
-import { STAR_TAGS, type StarMessage } from './messages.ts'
+import { STAR_TAGS, type StarMessage } from './protocol.ts'
 import { type StarOptions, starOptions } from './options.ts'
 
 /** The interval between timeout checks, in milliseconds. */

@@ -5,8 +5,7 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { DataFolder } from '../data-folder.ts'
 import { Random } from '../random.ts'
 import { failuresOf, runStudy, type StudyRun } from '../run-study.ts'
-import { study } from './study.ts'
-import { loadTrace, TRACE_LENGTH } from './trace.ts'
+import { loadTrace, study, TRACE_LENGTH } from './study.ts'
 
 const options = { size: 'small', data: process.env['HEARSAY_DATA'] } as const
 

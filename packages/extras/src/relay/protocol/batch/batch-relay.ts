@@ -3,15 +3,43 @@ import type { DeliveredEvent, Env, Layer, LayerEvent, NeighborEvent, PeerId, Pee
 import type { Hash } from '../content-id.ts'
 import { RELAY_TAGS } from '../messages.ts'
 import { RequestTracker } from '../request-tracker.ts'
-import { BatchLink } from './batch-link.ts'
 import { type Batch, batchId, createBatch, type CompactForm, matchesHeader, applicationHeader } from './batch.ts'
 import { compactForm } from './encode.ts'
-import { HighBandwidthPeers } from './high-bandwidth-peers.ts'
 import { ItemPool } from './item-pool.ts'
 import type { BatchEvent, BatchMessage, BatchRequest, Items, ItemsRequest } from './messages.ts'
 import { type BatchOptions, batchOptions } from './options.ts'
 import { Reconstruction } from './reconstruction.ts'
 import { areValidIndexes, areValidItems, isValidBatch, isValidCompactForm, isValidHeader } from './validate.ts'
+
+/** The batch relay state for one neighbor. */
+class BatchLink {
+  /** Whether the neighbor wants unsolicited compact batches (BIP152's high-bandwidth mode). */
+  isHighBandwidth = false
+  readonly #known = new BoundedMap<number, true>(MAX_TRACKED)
+  readonly #served = new BoundedMap<number, number>(MAX_TRACKED)
+
+  /** Returns whether the neighbor is known to have a batch. */
+  has(id: number): boolean {
+    return this.#known.has(id)
+  }
+
+  markKnown(id: number): void {
+    this.#known.set(id, true)
+  }
+
+  /** Counts a request. Returns whether the neighbor is within the limit for this batch. */
+  serve(id: number): boolean {
+    const served = this.#served.get(id) ?? 0
+    if (served >= MAX_SERVED) return false
+    this.#served.set(id, served + 1)
+    return true
+  }
+}
+
+/** Maximum batches tracked per neighbor. */
+const MAX_TRACKED = 1024
+/** Maximum responses per batch: the compact form, missing items and the full batch, each twice. */
+const MAX_SERVED = 6
 
 const TIMER = { missing: 0, catchUp: 1 } as const
 
@@ -391,5 +419,31 @@ export class BatchRelay implements Layer<BatchMessage> {
   #send(peer: PeerId, message: BatchMessage): void {
     const fits = this.#env.sizeOf(message) <= this.#env.packetBudget
     this.#env.send(peer, message, fits ? 'datagram' : 'stream')
+  }
+}
+
+/** The neighbors that most recently delivered a batch first, which are asked to send unsolicited compact batches. */
+class HighBandwidthPeers {
+  readonly #limit: number
+  #peers: PeerId[] = []
+
+  constructor(limit: number) {
+    this.#limit = limit
+  }
+
+  /** Most recent first. */
+  get peers(): readonly PeerId[] {
+    return this.#peers
+  }
+
+  /** Records that a peer delivered a batch first. Returns whether it is new, and the peer that it evicted. */
+  promote(peer: PeerId): { readonly isNew: boolean; readonly evicted: PeerId | undefined } {
+    const isNew = !this.#peers.includes(peer)
+    this.#peers = [peer, ...this.#peers.filter((other) => other !== peer)]
+    return { isNew, evicted: this.#peers.length > this.#limit ? this.#peers.pop() : undefined }
+  }
+
+  forget(peer: PeerId): void {
+    this.#peers = this.#peers.filter((other) => other !== peer)
   }
 }

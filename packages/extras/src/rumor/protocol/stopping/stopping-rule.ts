@@ -1,9 +1,21 @@
+import { randomInt } from 'hearsay-common'
 import type { StopKind } from '../options.ts'
-import { coinRule } from './coin-rule.ts'
-import { counterRule } from './counter-rule.ts'
-import type { StoppingRule } from './interest.ts'
+import { CycleContacts } from './cycle-contacts.ts'
+import { Interest, type StoppingRule } from './interest.ts'
 import { medianCounterRule } from './median-counter-rule.ts'
-import { NO_END_RULE } from './no-end-rule.ts'
+
+/** Never loses interest: a rumor spreads until it reaches the age limit, like anti-entropy. */
+export const NO_END_RULE: StoppingRule = {
+  needsFeedback: false,
+  needsStates: false,
+  begin: () => new PermanentInterest(),
+}
+
+class PermanentInterest extends Interest {
+  shouldContinue(): boolean {
+    return true
+  }
+}
 
 /**
  * Creates a stopping rule by name. Returns `undefined` for infect-and-die, which sends each rumor only once.
@@ -25,5 +37,73 @@ export function stoppingRule(kind: StopKind, k: number, random: () => number): S
       return NO_END_RULE
     default:
       return undefined
+  }
+}
+
+/**
+ * The counter rule (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, section 1.4).
+ * A node loses interest after k cycles. With feedback, only cycles in which it sent the rumor only to peers that
+ * already knew it count, and a useful contact resets the count. The paper's tables cannot be reproduced without that
+ * reset.
+ */
+export function counterRule(k: number, isBlind: boolean): StoppingRule {
+  return { needsFeedback: !isBlind, needsStates: false, begin: () => new CounterInterest(k, isBlind) }
+}
+
+class CounterInterest extends Interest {
+  readonly #k: number
+  readonly #isBlind: boolean
+  readonly #contacts = new CycleContacts()
+  #count = 0
+
+  constructor(k: number, isBlind: boolean) {
+    super()
+    this.#k = k
+    this.#isBlind = isBlind
+  }
+
+  override onContact(isNeeded: boolean): void {
+    this.#contacts.add(isNeeded)
+  }
+
+  shouldContinue(): boolean {
+    const seen = this.#contacts.take()
+    if (this.#isBlind || seen === 'redundant') this.#count++
+    else if (seen === 'needed') this.#count = 0
+    return this.#count < this.#k
+  }
+}
+
+/**
+ * The coin rule (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, section 1.4). A
+ * node loses interest with probability 1/k: after every cycle if blind, or, with feedback, after each cycle in which it
+ * sent the rumor only to peers that already knew it.
+ *
+ * @param random - Returns a random uint32.
+ */
+function coinRule(k: number, isBlind: boolean, random: () => number): StoppingRule {
+  return { needsFeedback: !isBlind, needsStates: false, begin: () => new CoinInterest(k, isBlind, random) }
+}
+
+class CoinInterest extends Interest {
+  readonly #k: number
+  readonly #isBlind: boolean
+  readonly #random: () => number
+  readonly #contacts = new CycleContacts()
+
+  constructor(k: number, isBlind: boolean, random: () => number) {
+    super()
+    this.#k = k
+    this.#isBlind = isBlind
+    this.#random = random
+  }
+
+  override onContact(isNeeded: boolean): void {
+    this.#contacts.add(isNeeded)
+  }
+
+  shouldContinue(): boolean {
+    const shouldFlipCoin = this.#contacts.take() === 'redundant' || this.#isBlind
+    return !shouldFlipCoin || randomInt(this.#random, this.#k) !== 0
   }
 }

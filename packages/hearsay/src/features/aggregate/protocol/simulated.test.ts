@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Env } from '../../../core/env.ts'
-import { AggregatingCluster } from '../../../../../lab/src/experiments/aggregation/aggregating-cluster.ts'
+import { AggregatingCluster } from '../../../../../lab/src/experiments/aggregation/aggregation.ts'
 import { uniformPeerSampler } from '../../../../../lab/src/experiments/cluster/uniform-peer-sampler.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { Aggregation } from './aggregation.ts'

@@ -1,3 +1,4 @@
+import { SequenceWindow } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import { costOf, isWellFormed, lastOf, streamId, tailOf, WINDOW } from './batch.ts'
 import { isRetryDue, TICK_MS, type TopicContext } from './context.ts'
@@ -16,7 +17,6 @@ import {
   type TopicFilter,
 } from './messages.ts'
 import { matches, type PublisherListener, PublisherTable, type RemotePublisher } from './publisher-table.ts'
-import { ReplayWindow } from './replay-window.ts'
 import { respond, statusOf } from './responder.ts'
 import { BatchLog } from './retention.ts'
 import { statementOf } from './signing.ts'
@@ -796,5 +796,20 @@ export class Subscriber implements PublisherListener {
     const streams = acked.map(({ topic, consumed, log }) => ({ topic, sequence: consumed, received: log?.head ?? 0 }))
     if (peer !== undefined)
       this.#context.router.send(peer, { tag: TOPIC_TAGS.ack, publisher: instance, streams }, channel)
+  }
+}
+
+/** Recognizes the batches of one best-effort stream that have arrived before, however long ago. */
+class ReplayWindow {
+  #numbers = new SequenceWindow()
+  #latest = Number.NEGATIVE_INFINITY
+
+  /** Records a batch by its first sequence number and its time of publication. Returns whether it is new. */
+  add(first: number, sentAt: number): boolean {
+    const isLatest = sentAt > this.#latest
+    if (isLatest) this.#latest = sentAt
+    // a copy cannot be later than its original, so a forged number has moved the window
+    if (isLatest && this.#numbers.has(first)) this.#numbers = new SequenceWindow()
+    return this.#numbers.add(first)
   }
 }

@@ -1,6 +1,5 @@
 import { badOption } from 'hearsay-common'
-import type { CausalType } from './causal-type.ts'
-import type { ReplicaContext } from './crdt.ts'
+import type { Crdt, ReplicaContext } from './crdt.ts'
 import { DotStore } from './dot-store.ts'
 import { checkKey } from './names.ts'
 import type { Path } from './path-tree.ts'
@@ -53,4 +52,9 @@ export class OrMap {
   #pathTo(key: string): Path {
     return [...this.#path, checkKey(key)]
   }
+}
+
+/** A CRDT type that can be nested in an `OrMap`, because it keeps all of its state under a path. */
+export interface CausalType<Api> extends Crdt<DotStore, Api> {
+  new (context: ReplicaContext<DotStore>, path?: Path): Api
 }

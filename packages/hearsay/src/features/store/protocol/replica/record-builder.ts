@@ -1,3 +1,4 @@
+import { HybridClock } from '../../../../replication/clocks/hybrid-clock.ts'
 import { compareTimestamps, type HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
 import type { CausalView } from './causal-view.ts'
 import { type CausalDependency, MAX_DEPENDENCIES } from './dependencies.ts'
@@ -6,12 +7,11 @@ import { isKey, MAX_KEY_BYTES } from './keys.ts'
 import { mergeRecords, replacedIn, applyWrite } from './merge.ts'
 import { MAX_RECORD_BYTES, type StoreOptions } from './options.ts'
 import type { ConflictPolicies } from './policies.ts'
-import { encodeRecord, type EncodedRecord, hasDependencies, hasValue, latestStamp, MAX_VERSIONS } from './record.ts'
 import type { RecordSignatures } from './record-signatures.ts'
 import type { Change, RecordTable } from './record-table.ts'
+import { encodeRecord, type EncodedRecord, hasDependencies, hasValue, latestStamp, MAX_VERSIONS } from './record.ts'
 import { StoreError } from './store-error.ts'
 import type { Version } from './version.ts'
-import { WriteClock } from './write-clock.ts'
 
 /** The dependencies of a {@link RecordBuilder}. */
 export interface RecordBuilderHost {
@@ -207,4 +207,38 @@ export class RecordBuilder {
 function originOf(record: EncodedRecord | undefined): HybridTimestamp | undefined {
   const latest = record?.versions[0]
   return latest?.value === undefined ? undefined : (latest.origin ?? latest.stamp)
+}
+
+/**
+ * Issues the timestamps of local writes. The deletion history assumes that the timestamps of one clock id increase, so
+ * this clock changes its id when the wall clock is set back, and uses a separate id to overwrite a key whose timestamp
+ * lies in the future.
+ */
+class WriteClock {
+  readonly #wallMs: () => number
+  readonly #maxAheadMs: number
+  readonly #random: () => number
+  #regular: HybridClock | undefined
+  #forFutureKeys: HybridClock | undefined
+  #lastMs = 0
+
+  constructor(wallMs: () => number, maxAheadMs: number, random: () => number) {
+    this.#wallMs = wallMs
+    this.#maxAheadMs = maxAheadMs
+    this.#random = random
+  }
+
+  /** Returns a timestamp that is later than `after`. */
+  next(after: HybridTimestamp | undefined): HybridTimestamp {
+    const maxMs = this.#wallMs() + this.#maxAheadMs
+    if (after !== undefined && after.wallMs > maxMs) return (this.#forFutureKeys ??= this.#create()).next(after)
+    if (this.#regular === undefined || this.#lastMs > maxMs) this.#regular = this.#create()
+    const stamp = this.#regular.next(after)
+    this.#lastMs = stamp.wallMs
+    return stamp
+  }
+
+  #create(): HybridClock {
+    return new HybridClock(this.#wallMs, { node: this.#random(), maxAheadMs: this.#maxAheadMs })
+  }
 }

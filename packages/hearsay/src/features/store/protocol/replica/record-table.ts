@@ -2,12 +2,20 @@ import { ByteWriter, DecodeError } from 'hearsay-common'
 import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
 import { hasChecksum, readChecked, withChecksum } from './checksum.ts'
 import { DeletionHistory } from './deletion-history.ts'
-import { deadlineOf, neededUntil, purgeTime, withoutExpired } from './expiry.ts'
 import { FirstSync } from './first-sync.ts'
 import { ALL_KEYS, FIRST_KEY, isBelow, type KeyRange, METADATA_KEYS } from './keys.ts'
+import { lastExpiry } from './merge.ts'
 import { STORE_DEFAULTS } from './options.ts'
 import { RangeIndex, Totals } from './range-index.ts'
-import { decodeRecord, type EncodedRecord, hasValue, peekExpiry } from './record.ts'
+import {
+  decodeRecord,
+  type EncodedRecord,
+  encodeRecord,
+  hasValue,
+  latestStamp,
+  peekExpiry,
+  type StoreRecord,
+} from './record.ts'
 import { MemoryStorage } from './storage.ts'
 
 /** A change to one key's record. `before` or `after` is undefined if there is no record. */
@@ -267,4 +275,32 @@ function loadTotals(storage: RecordStorage): Totals | undefined {
       }),
     )
   )
+}
+
+/** Returns when a record changes by itself: when its next value expires, or when it is purged if it is a tombstone. */
+function deadlineOf(record: StoreRecord, tombstoneMs: number): number {
+  if (!hasValue(record)) return purgeTime(record, tombstoneMs)
+  let first = Number.POSITIVE_INFINITY
+  for (const { value, untilMs } of record.versions) if (value !== undefined && untilMs < first) first = untilMs
+  return first
+}
+
+/**
+ * Returns when a record without values is no longer needed: when everything that it has replaced would have expired
+ * anyway, and at the latest `tombstoneMs` after its last write.
+ */
+function purgeTime(record: StoreRecord, tombstoneMs: number): number {
+  return Math.min(neededUntil(record), latestStamp(record).wallMs + tombstoneMs)
+}
+
+/** Returns a record without the values that have expired, or the record itself if there are none. */
+function withoutExpired(record: EncodedRecord, nowMs: number): EncodedRecord {
+  if (!record.versions.some(({ value, untilMs }) => value !== undefined && untilMs <= nowMs)) return record
+  const versions = record.versions.map((one) => (one.untilMs <= nowMs ? { ...one, value: undefined } : one))
+  return encodeRecord({ ...record, versions })
+}
+
+/** Returns the time after which no version of a record, present or replaced, has any effect. */
+function neededUntil({ versions, replacedUntilMs }: StoreRecord): number {
+  return Math.max(replacedUntilMs, lastExpiry(versions))
 }

@@ -9,7 +9,6 @@ import { Bandwidth } from './bandwidth.ts'
 import { CausalView } from './causal-view.ts'
 import { ChangeFeed, type OnKeyChange } from './change-feed.ts'
 import type { Divergence, FetchStats, StoreComparison } from './comparison.ts'
-import { ConditionWaiters } from './condition-waiters.ts'
 import type { StoreEntry, StoreWrite, WriteCallbacks, WriteOptions } from './entry.ts'
 import type { StoreEvent } from './events.ts'
 import { MAX_ITEMS, type ObsoleteNotice, type RecordPush, STORE_TAGS, type StoreMessage } from './messages.ts'
@@ -602,4 +601,24 @@ function recordsOf(changes: readonly Change[]): EncodedRecord[] {
   const records: EncodedRecord[] = []
   for (const { after } of changes) if (after !== undefined) records.push(after)
   return records
+}
+
+/** Callbacks that wait for a condition. Call `check` whenever a condition may have changed. */
+class ConditionWaiters {
+  readonly #open = new Map<() => boolean, () => void>()
+
+  /** Calls `callback` once the condition is true, possibly synchronously. Returns a function that cancels the wait. */
+  once(condition: () => boolean, callback: () => void): () => void {
+    if (condition()) callback()
+    else this.#open.set(condition, callback)
+    return () => void this.#open.delete(condition)
+  }
+
+  check(): void {
+    for (const [condition, callback] of this.#open) {
+      if (!condition()) continue
+      this.#open.delete(condition)
+      callback()
+    }
+  }
 }

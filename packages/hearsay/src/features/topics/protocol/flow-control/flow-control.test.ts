@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../../core/env.ts'
 import { RecordingEnv } from '../../../../core/recording-env.ts'
 import { TopicFlowControl } from './flow-control.ts'
-import { FLOW_TAGS, type Pause } from './messages.ts'
+import { FLOW_TAGS, type Pause } from './protocol.ts'
 
 const [SLOW, SLOWER, PUBLISHER] = [1, 2, 3] as PeerId[] as [PeerId, PeerId, PeerId]
 const RESUMED = { type: 'resumed', topic: 't' }

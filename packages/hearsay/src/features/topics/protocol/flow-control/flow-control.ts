@@ -2,8 +2,7 @@ import type { Env, PeerId } from '../../../../core/env.ts'
 import type { Layer } from '../../../../core/layer.ts'
 import { MAX_TOPIC_BYTES } from '../messages.ts'
 import { StallBudget } from '../stall-budget.ts'
-import type { ResumedEvent } from './events.ts'
-import { FLOW_TAGS, type Pause } from './messages.ts'
+import { FLOW_TAGS, type Pause, type ResumedEvent } from './protocol.ts'
 
 /** A pause expires unless it is renewed, so that a crashed subscriber cannot block publishers. */
 const PAUSE_MS = 3000

@@ -1,7 +1,43 @@
+import type { PeerId } from '../../../../core/env.ts'
+import type { LayerEvent } from '../../../../core/event.ts'
 import { optional, PEER, record, UINT } from '../../../../core/fields.ts'
+import type { Message } from '../../../../core/message.ts'
 import type { Protocol } from '../../../../core/protocol.ts'
-import type { TracedEvent } from './events.ts'
-import { TRACE_TAGS, type TraceMessage } from './messages.ts'
+
+/** The tags of the tracing messages. */
+export const TRACE_TAGS = {
+  request: 0,
+  response: 1,
+} as const
+
+/** Asks a node how a publication arrived. */
+export interface TraceRequest extends Message {
+  readonly tag: typeof TRACE_TAGS.request
+  /** The request id, echoed in the response. */
+  readonly number: number
+  readonly origin: number
+  readonly sequence: number
+}
+
+/** The response to a {@link TraceRequest}. */
+export interface TraceResponse extends Message {
+  readonly tag: typeof TRACE_TAGS.response
+  readonly number: number
+  /** Omitted if the publication has not arrived or has been evicted. */
+  readonly arrival?: ReportedArrival | undefined
+}
+
+/** An arrival as sent to another node. The time is relative, because clocks are not synchronized. */
+export interface ReportedArrival {
+  readonly agoUs: number
+  readonly from: PeerId
+  readonly duplicates: number
+  /** Omitted if the publication was recovered by repair. */
+  readonly hops?: number | undefined
+}
+
+/** The messages of the tracing protocol. */
+export type TraceMessage = TraceRequest | TraceResponse
 
 const ARRIVAL = record({ agoUs: UINT, from: PEER, duplicates: UINT, hops: optional(UINT) })
 
@@ -16,4 +52,30 @@ export const TRACE_PROTOCOL: Protocol<TraceMessage, TracedEvent> = {
     [TRACE_TAGS.response]: record({ number: UINT, arrival: optional(ARRIVAL) }),
   },
   trafficClass: () => 'control',
+}
+
+/** How a publication arrived at one node, as estimated by the tracing node. */
+export interface TracedArrival {
+  readonly peer: PeerId
+  /** How long before this event it arrived, in milliseconds. */
+  readonly agoMs: number
+  /** The error bound of `agoMs` in either direction: half the request's round-trip time, in milliseconds. */
+  readonly errorMs: number
+  /** The node it was received from, or the peer itself if it is the publisher. */
+  readonly from: PeerId
+  /** The hop count, or `undefined` if the publication was recovered by repair. */
+  readonly hops: number | undefined
+  readonly duplicates: number
+}
+
+/** Emitted when a trace completes or times out. */
+export interface TracedEvent extends LayerEvent {
+  readonly type: 'traced'
+  /** The id returned by `Tracer.trace`. */
+  readonly traceId: number
+  readonly arrivals: readonly TracedArrival[]
+  /** Nodes that have no record of the publication. */
+  readonly noRecord: readonly PeerId[]
+  /** Nodes that did not respond in time. */
+  readonly silent: readonly PeerId[]
 }

@@ -3,8 +3,14 @@ import type { LayerEvent, LagEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'
 import type { PeerSampler } from '../../../../core/ports.ts'
 import { ArrivalLog, type MessageId, type SequenceRange } from './arrival-log.ts'
-import type { TracedArrival, TracedEvent } from './events.ts'
-import { TRACE_TAGS, type TraceMessage, type TraceRequest, type TraceResponse } from './messages.ts'
+import {
+  TRACE_TAGS,
+  type TracedArrival,
+  type TracedEvent,
+  type TraceMessage,
+  type TraceRequest,
+  type TraceResponse,
+} from './protocol.ts'
 
 const TIMER = { ask: 0, end: 1 } as const
 

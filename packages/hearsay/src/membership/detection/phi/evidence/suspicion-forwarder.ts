@@ -1,7 +1,7 @@
 import type { LayerEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'
 import type { SuspicionSink } from '../../../../core/ports.ts'
-import type { AccrualEvent } from '../heartbeats/events.ts'
+import type { AccrualEvent } from '../heartbeats/protocol.ts'
 
 /**
  * Forwards heartbeat suspicions to SWIM, which handles them like any other suspicion.

@@ -1,5 +1,5 @@
 import type { AccrualDetector } from '../accrual-detector.ts'
-import type { Heartbeat } from './messages.ts'
+import type { Heartbeat } from './protocol.ts'
 
 /** After this many outdated heartbeats in a row, it is the recorded instance or sequence number that is wrong. */
 const MAX_IGNORED = 8

@@ -1,7 +1,22 @@
+import type { PeerId } from '../../../../core/env.ts'
+import type { LayerEvent } from '../../../../core/event.ts'
 import { record, UINT } from '../../../../core/fields.ts'
+import type { Message } from '../../../../core/message.ts'
 import type { Protocol } from '../../../../core/protocol.ts'
-import type { AccrualEvent } from './events.ts'
-import { type Heartbeat, HEARTBEAT_TAGS } from './messages.ts'
+
+/** The tags of the heartbeat messages. */
+export const HEARTBEAT_TAGS = {
+  heartbeat: 0,
+} as const
+
+/** A heartbeat. It has a sequence number so that reordered heartbeats can be ignored, as in Hayashibara et al. */
+export interface Heartbeat extends Message {
+  readonly tag: typeof HEARTBEAT_TAGS.heartbeat
+  /** A random uint32 that identifies the sending process. It changes on restart. */
+  readonly instanceId: number
+  /** Starts at 1. */
+  readonly sequence: number
+}
 
 /** The wire protocol of `Heartbeats`. */
 export const HEARTBEAT_PROTOCOL: Protocol<Heartbeat, AccrualEvent> = {
@@ -15,3 +30,27 @@ export const HEARTBEAT_PROTOCOL: Protocol<Heartbeat, AccrualEvent> = {
   },
   trafficClass: () => 'control',
 }
+
+/** Emitted when a peer's φ reaches a threshold. */
+export interface AccrualSuspectEvent extends LayerEvent {
+  readonly type: 'accrual-suspect'
+  readonly peer: PeerId
+  /** The current φ, which is at least `threshold`. */
+  readonly phi: number
+  /** The threshold that was reached. For an adaptive level, its current value. */
+  readonly threshold: number
+}
+
+/** Emitted when a heartbeat arrives from a peer that was suspected at this threshold. */
+export interface AccrualTrustEvent extends LayerEvent {
+  readonly type: 'accrual-trust'
+  readonly peer: PeerId
+  /** The φ after the heartbeat. */
+  readonly phi: number
+  readonly threshold: number
+  /** `true` if the heartbeat came from the same instance, so the suspicion was false; `false` if the peer restarted. */
+  readonly wasFalseAlarm: boolean
+}
+
+/** The events that {@link Heartbeats} emits. */
+export type AccrualEvent = AccrualSuspectEvent | AccrualTrustEvent

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { ringNeighbors } from './watch-ring.ts'
+import { ringNeighbors } from './heartbeats.ts'
 
 const names = fc.uniqueArray(fc.string(), { minLength: 1, maxLength: 40 })
 

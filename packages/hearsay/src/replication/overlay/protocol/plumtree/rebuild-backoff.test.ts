@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { RebuildBackoff } from './rebuild-backoff.ts'
+import { RebuildBackoff } from './plumtree.ts'
 
 /** Returns the times, in seconds, at which a caller that always wants to rebuild is allowed to. */
 function attempts(backoff: RebuildBackoff, from: number, until: number): number[] {
