@@ -3,7 +3,7 @@ import { CRDT_PROTOCOL } from '../../../packages/hearsay/src/features/crdt/proto
 import { HybridClock } from '../../../packages/hearsay/src/replication/clocks/hybrid-clock.ts'
 import { HyParView } from '../../../packages/hearsay/src/replication/overlay/protocol/hyparview/hyparview.ts'
 import { HYPARVIEW_PROTOCOL } from '../../../packages/hearsay/src/replication/overlay/protocol/hyparview/protocol.ts'
-import { Participants } from '../../../packages/hearsay/src/replication/overlay/protocol/participants.ts'
+import { Participants } from '../../support/participants.ts'
 import { Plumtree } from '../../../packages/hearsay/src/replication/overlay/protocol/plumtree/plumtree.ts'
 import { PLUMTREE_PROTOCOL } from '../../../packages/hearsay/src/replication/overlay/protocol/plumtree/protocol.ts'
 import { RENDEZVOUS_PROTOCOL } from '../../../packages/hearsay/src/replication/rendezvous/protocol/protocol.ts'

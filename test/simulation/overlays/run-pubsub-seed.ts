@@ -11,7 +11,7 @@ import type { TopicMessageEvent } from '../../../packages/hearsay/src/core/ports
 import type { Stack } from '../../../packages/hearsay/src/core/stack.ts'
 import { HyParView } from '../../../packages/hearsay/src/replication/overlay/protocol/hyparview/hyparview.ts'
 import { HYPARVIEW_PROTOCOL } from '../../../packages/hearsay/src/replication/overlay/protocol/hyparview/protocol.ts'
-import { Participants } from '../../../packages/hearsay/src/replication/overlay/protocol/participants.ts'
+import { Participants } from '../../support/participants.ts'
 import { applySchedule } from '../../../packages/hearsay/src/sim/index.ts'
 import { oneSidedLinks } from '../../../packages/lab/src/experiments/overlay/graph.ts'
 import { LayerCluster } from '../../../packages/lab/src/layers/layer-cluster.ts'

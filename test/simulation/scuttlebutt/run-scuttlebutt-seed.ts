@@ -1,7 +1,7 @@
 import { randomFloat, randomInt } from 'hearsay-common'
 import type { Env } from '../../../packages/hearsay/src/core/env.ts'
 import type { Stack } from '../../../packages/hearsay/src/core/stack.ts'
-import { UniformSampler } from '../../../packages/hearsay/src/replication/overlay/protocol/uniform-sampler.ts'
+import { UniformSampler } from '../../../packages/lab/src/protocols/uniform-sampler.ts'
 import { applySchedule } from '../../../packages/hearsay/src/sim/index.ts'
 import { findDisagreement } from '../../../packages/lab/src/experiments/scuttlebutt/schedule.ts'
 import { scuttlebuttSize } from '../../../packages/lab/src/experiments/scuttlebutt/size-of.ts'

@@ -3,7 +3,6 @@ import type { PeerId } from 'hearsay/core'
 import {
   type AccrualOptions,
   accrualOptions,
-  addAccrual,
   Serf,
   SERF_DEFAULTS,
   SERF_TAGS,
@@ -15,6 +14,7 @@ import {
   type Versions,
 } from 'hearsay/unstable'
 import { SeedJoiner, type SeedJoinOptions } from '../protocols/seed-joiner.ts'
+import { addAccrual } from './add-accrual.ts'
 
 /** A node's membership layers. */
 export interface MembershipLayers {

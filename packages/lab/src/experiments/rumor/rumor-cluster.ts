@@ -8,8 +8,9 @@ import {
   type RumorOptions,
 } from 'hearsay-extras/unstable'
 import { type Channel, type DeliveredEvent, type Env, type PeerId, type PeerSampler, WrappedEnv } from 'hearsay/core'
-import { type Latency, type Simulation, UniformSampler } from 'hearsay/unstable'
+import type { Latency, Simulation } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
+import { UniformSampler } from '../../protocols/uniform-sampler.ts'
 import { rumorSize } from './rumor-size.ts'
 import { type ReceiveListener, WatchedRumor } from './watched-rumor.ts'
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { Env, PeerId } from '../../../../core/env.ts'
 import { Stack } from '../../../../core/stack.ts'
-import { Participants } from '../../../../replication/overlay/protocol/participants.ts'
+import { Participants } from '../../../../../../../test/support/participants.ts'
 import { type AccrualEvent, HEARTBEAT_PROTOCOL } from './protocol.ts'
 import { SWIM_TAGS } from '../../../swim/messages.ts'
 import { swimOptions } from '../../../swim/options.ts'

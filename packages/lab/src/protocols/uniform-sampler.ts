@@ -1,5 +1,5 @@
-import type { PeerId } from '../../../core/env.ts'
-import type { Membership, PeerSampler } from '../../../core/ports.ts'
+import type { PeerId, PeerSampler } from 'hearsay/core'
+import type { Membership } from 'hearsay/unstable'
 
 /** The number of random picks per requested peer before falling back to a scan of all members. */
 const TRIES = 4

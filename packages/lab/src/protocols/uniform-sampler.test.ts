@@ -1,7 +1,7 @@
 import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import type { PeerId } from '../../../core/env.ts'
-import type { MemberView } from '../../../core/ports.ts'
+import type { PeerId } from '../../../hearsay/src/core/env.ts'
+import type { MemberView } from '../../../hearsay/src/core/ports.ts'
 import { UniformSampler } from './uniform-sampler.ts'
 
 const rng = new Rng(1)

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import type { PeerId } from '../../../core/env.ts'
-import type { LayerEvent } from '../../../core/event.ts'
-import type { MemberView, NeighborEvent } from '../../../core/ports.ts'
-import { RecordingEnv } from '../../../core/recording-env.ts'
+import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
+import type { LayerEvent } from '../../packages/hearsay/src/core/event.ts'
+import type { MemberView, NeighborEvent } from '../../packages/hearsay/src/core/ports.ts'
+import { RecordingEnv } from '../../packages/hearsay/src/core/recording-env.ts'
 import { Participants } from './participants.ts'
 
 function memberEvent(type: string, peer: number, incarnation: number, node = `n${peer}`): LayerEvent {

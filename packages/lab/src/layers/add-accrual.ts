@@ -1,11 +1,17 @@
-import type { PeerId } from '../../../../core/env.ts'
-import type { Membership, SuspicionSink } from '../../../../core/ports.ts'
-import type { Stack } from '../../../../core/stack.ts'
-import { Heartbeats, type MemberSource } from '../heartbeats/heartbeats.ts'
-import { HEARTBEAT_PROTOCOL } from '../heartbeats/protocol.ts'
-import { AccrualLevel, type ProbeMeasurements } from './accrual-level.ts'
-import { type AccrualOptions, heartbeatSettings } from './options.ts'
-import { SuspicionForwarder } from './suspicion-forwarder.ts'
+import type { PeerId } from 'hearsay/core'
+import {
+  AccrualLevel,
+  type AccrualOptions,
+  HEARTBEAT_PROTOCOL,
+  Heartbeats,
+  heartbeatSettings,
+  type Membership,
+  type MemberSource,
+  type ProbeMeasurements,
+  type Stack,
+  SuspicionForwarder,
+  type SuspicionSink,
+} from 'hearsay/unstable'
 
 /**
  * Adds heartbeat-based failure detection to a stack that is assembled by hand, as in a simulation.

@@ -1,9 +1,9 @@
 import { randomInt } from 'hearsay-common'
-import type { Env, PeerId } from '../../../core/env.ts'
-import type { LayerEvent } from '../../../core/event.ts'
-import type { Layer } from '../../../core/layer.ts'
-import type { MembershipEvent, MemberView, NeighborEvent, Peers } from '../../../core/ports.ts'
-import type { Contacts } from './contacts.ts'
+import type { Env, PeerId } from '../../packages/hearsay/src/core/env.ts'
+import type { LayerEvent } from '../../packages/hearsay/src/core/event.ts'
+import type { Layer } from '../../packages/hearsay/src/core/layer.ts'
+import type { MembershipEvent, MemberView, NeighborEvent, Peers } from '../../packages/hearsay/src/core/ports.ts'
+import type { Contacts } from '../../packages/hearsay/src/replication/overlay/protocol/contacts.ts'
 
 /** Options for {@link Participants}. */
 export interface ParticipantsOptions {
