@@ -32,17 +32,17 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
   {
     rule: ranksRule,
     caught: {
-      'packages/common/src/a.ts': "import { b } from '../core/b.ts'",
+      'packages/common/src/a.ts': "import { b } from './io/b.ts'",
       'packages/hearsay/src/features/a/protocol/a.ts': "import type { B } from '../../b/protocol/b.ts'",
       'packages/hearsay/src/features/a/protocol/b.ts': "import type { B } from '../index.ts'",
       'packages/hearsay/src/sim/a.ts': "export * from '../membership/swim/swim.ts'",
       'packages/hearsay/src/core/a.ts': "type A = import('../node/api.ts').Member",
       'packages/hearsay/src/node/a.ts': "import '../../tools/lint.ts'",
-      'packages/agent/src/a.ts': "import '../../hearsay/src/base/b.ts'",
+      'packages/agent/src/a.ts': "import '../../hearsay/src/core/b.ts'",
       'packages/hearsay/src/novelty/a.ts': '',
     },
     allowed: {
-      'packages/hearsay/src/core/a.ts': "import { b } from '../base/b.ts'",
+      'packages/hearsay/src/codec/a.ts': "import { b } from '../core/b.ts'",
       'packages/hearsay/src/membership/swim/a.ts': "import { b } from '../b.ts'",
       'packages/hearsay/src/testing/a.ts':
         "import { sim } from '../sim/sim.ts'\nimport { node } from '../node/node.ts'",
@@ -230,8 +230,8 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
   },
   {
     rule: testsRule,
-    caught: { 'packages/common/src/a.ts': '' },
-    allowed: { 'packages/common/src/a.ts': '', 'packages/common/src/a.test.ts': '' },
+    caught: { 'packages/common/src/io/a.ts': '' },
+    allowed: { 'packages/common/src/io/a.ts': '', 'packages/common/src/io/a.test.ts': '' },
   },
   {
     rule: portabilityRule,
@@ -263,12 +263,12 @@ describe('a deliberate violation is caught', () => {
 
   it('with its location, the problem and advice', () => {
     const [finding] = ranksRule.find(
-      createProject({ 'packages/common/src/a.ts': "\n\nimport '../core/b.ts'" }),
+      createProject({ 'packages/common/src/a.ts': "\n\nimport './io/b.ts'" }),
     ) as Finding[]
     expect(finding).toMatchObject({
       file: 'packages/common/src/a.ts',
       line: 3,
-      problem: 'hearsay/base (rank -1) imports hearsay/core (rank 0)',
+      problem: 'common (rank 0) imports common/io (rank 4)',
     })
     expect(finding?.advice).not.toBe('')
   })

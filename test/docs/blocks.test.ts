@@ -20,7 +20,7 @@ declare global {
   const createNode: typeof hearsay.createNode, node: hearsay.HearsayNode<ReturnType<Optional>[]>
   const mailbox: typeof import('hearsay-extras').mailbox, rumor: typeof import('hearsay-extras').rumor, singleton: typeof plugins.singleton
   const forwardToOwner: typeof import('hearsay/http').forwardToOwner, os: typeof import('node:os')
-  const store: hearsay.ReplicatedStore, carts: plugins.Ring, mail: plugins.Mailbox
+  const store: hearsay.ReplicatedStore, carts: plugins.Ring, mail: import('hearsay-extras').Mailbox
   const io: import('socket.io').Server, db: import('pg').Client, id: string, signal: AbortSignal
   namespace NodeJS { interface ProcessEnv { HEARSAY_KEY?: string } }
 }`

@@ -312,7 +312,8 @@ describe.each(Object.entries(KINDS))('the conventions of a %s', (_, kind) => {
       const [node] = await pair()
       const first = await open(node)
       const use = async (): Promise<void> => {
-        await using _handle = first
+        await using scoped = first
+        void scoped
       }
       await net.settle(use())
       const controller = new AbortController()

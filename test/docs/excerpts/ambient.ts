@@ -5,6 +5,7 @@ import type { Env, PeerId } from 'hearsay/core'
 import type { LayerFactory } from '../../../packages/hearsay/src/sim/engine/sim-node.ts'
 import type { Simulation } from '../../../packages/hearsay/src/sim/engine/simulation.ts'
 import type { TraceMode } from '../../../packages/hearsay/src/sim/trace/recorder.ts'
+import { UniformSampler } from '../../../packages/lab/src/protocols/uniform-sampler.ts'
 import { extras, hearsay, loadAgent, plugins, reconcile, testing, unstable } from './library.ts'
 
 /** Lets time pass while an example waits, and makes the other members produce what its loops wait for. */
@@ -31,7 +32,7 @@ export async function defineAmbient(source: string): Promise<Step> {
 }
 
 function defineSimulation(): void {
-  const { Heartbeats, Swim, swimOptions, UniformSampler } = unstable
+  const { Heartbeats, Swim, swimOptions } = unstable
   const peers = [0, 1, 2, 3, 4] as PeerId[]
   let env: Env | undefined
   const createLayer: LayerFactory = (own) => new Heartbeats((env = own), peers)

@@ -27,7 +27,7 @@ export function sendTail(topic: Topic, reply: FastifyReply): FastifyReply {
   }, 1000)
   const stop = (): void => {
     clearInterval(timer)
-    topic.close()
+    void topic.close()
     lines.end()
   }
   lines.closed.addEventListener('abort', stop)

@@ -157,7 +157,7 @@ test('the key of the WAN pool is rotated without a restart, and survives one', a
   const a = await start('a', 'dc3', { wan })
   const options = { dataDir, wan: { ...wan, join: a.wan?.address } }
   const b = await start('b', 'dc4', options)
-  await b.wan?.ready
+  await b.wan?.ready()
   const before = a.wan?.keys.ring
   const headers = { authorization: `Bearer ${a.token}`, 'content-type': 'application/json' }
   const url = `http://${a.httpAddress}/v1/hearsay/keys/rotate?wan=true`

@@ -15,7 +15,7 @@ export async function sendTopic(topic: Topic, reply: FastifyReply): Promise<Fast
     await gaps.flush(lines)
     await lines.write(toMessageLine(message))
   }
-  topic.close()
+  void topic.close()
   lines.end()
   return reply
 }

@@ -62,7 +62,15 @@ export class Waiters {
 
   /** Starts some work, unless the wait has ended already, and settles as it does. Otherwise like {@link wait}. */
   race<T>(start: () => Promise<T>, options: WaitOptions): Promise<T | undefined> {
-    return this.#add<T>(undefined, options, ({ resolve, reject }) => void start().then(resolve, reject))
+    return this.#add<T>(
+      undefined,
+      options,
+      (waiter) =>
+        void start().then(
+          (result) => waiter.resolve(result),
+          (error: unknown) => waiter.reject(error),
+        ),
+    )
   }
 
   /** Like {@link race}, without a timeout. */

@@ -356,9 +356,13 @@ export class Mailbox<T = Uint8Array> extends Handle {
       this.#write(key, prevailing(entry.values, this.#settings.dedupeMs), { replicas: 1 }).catch(() => {})
   }
 
-  #stream<T>(options: Abortable, scan: () => Iterator<T>, listen: (wake: () => void) => () => void): MessageStream<T> {
+  #stream<Item>(
+    options: Abortable,
+    scan: () => Iterator<Item>,
+    listen: (wake: () => void) => () => void,
+  ): MessageStream<Item> {
     const { signal } = checkOptions(options, { signal: SIGNAL })
-    const subscribe: MessageSource<T>['subscribe'] = (wake, end) => {
+    const subscribe: MessageSource<Item>['subscribe'] = (wake, end) => {
       const stop = listen(wake)
       this.#streams.add(end)
       return () => {

@@ -124,7 +124,7 @@ describe('replicas with the same seeds', () => {
         await net.createNode({ name, join: names })
         if (spacingMs > 0) await net.advance(spacingMs)
       }
-      await net.settle(Promise.all(net.nodes.map(({ ready }) => ready)), 2500)
+      await net.settle(Promise.all(net.nodes.map((node) => node.ready())), 2500)
       await net.until(() => net.nodes.every((node) => aliveCount(node) === 5), 1500)
     }
   })
@@ -186,14 +186,14 @@ describe('new nodes that find only each other', () => {
     for (const node of nodes) expect(node.findings()).toMatchObject([{ code: 'ERR_NO_SEED' }])
     heal()
     await net.until(() => seen.some(({ isReady }) => isReady), 3000)
-    await net.settle(Promise.all(nodes.map(({ ready }) => ready)), 100)
+    await net.settle(Promise.all(nodes.map((node) => node.ready())), 100)
     for (const node of nodes) expect([node.member('old')?.status, node.findings()]).toEqual(['alive', []])
   })
 
   it.each([2, 3, 12])('start a cluster if %i of them have only each other as seeds', async (size) => {
     const net = dataNetwork()
     for (let i = 0; i < size; i++) await net.createNode({ name: `n${i}`, join: `n${(i + 1) % size}` })
-    await net.settle(Promise.all(net.nodes.map(({ ready }) => ready)), size < 4 ? 5000 : 20_000)
+    await net.settle(Promise.all(net.nodes.map((node) => node.ready())), size < 4 ? 5000 : 20_000)
   })
 
   it('start the cluster again without one seed, if most seeds return with a snapshot', async () => {

@@ -816,16 +816,16 @@ export type RegionLatency = number | ((from: string, to: string) => number)
  */
 function withRegionLatency(
   latency: Latency | undefined,
-  between: RegionLatency,
+  regions: RegionLatency,
   regionOf: (machine: number) => string | undefined,
 ): Latency {
   const sample = latencySampler(latency ?? NETWORK_DEFAULTS.latency, 'network.latency')
   const check = (ms: number): number => atLeast(ms, 0, 'regionLatencyMs')
-  if (typeof between !== 'function') check(between)
+  if (typeof regions !== 'function') check(regions)
   return (sender, receiver, random) => {
     const [from = '', to = ''] = [regionOf(sender), regionOf(receiver)]
     const ms = sample(sender, receiver, random)
     if (from === to || from === '' || to === '') return ms
-    return ms + (typeof between === 'function' ? check(between(from, to)) : between)
+    return ms + (typeof regions === 'function' ? check(regions(from, to)) : regions)
   }
 }

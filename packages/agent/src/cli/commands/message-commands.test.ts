@@ -116,7 +116,7 @@ describe('hearsay publish and subscribe', () => {
     await ask('publish', 'prices', `@${file}`)
     await waitUntil('b has received all messages', () => received.length === 4)
     expect(received).toEqual(['v1', 'input', '', readFileSync(file, 'utf8')])
-    topic.close()
+    void topic.close()
   })
 
   it('print one row per message, with control characters escaped', async () => {

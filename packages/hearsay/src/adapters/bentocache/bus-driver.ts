@@ -86,7 +86,7 @@ export class BusDriver {
   }
 
   async unsubscribe(channel: string): Promise<void> {
-    this.#topics.get(channel)?.close()
+    void this.#topics.get(channel)?.close()
     this.#topics.delete(channel)
   }
 

@@ -13,7 +13,7 @@ export interface HearsayPubSubOptions {
   /** The topic that carries all triggers of this engine. Default: `'graphql-subscriptions'`. */
   readonly topic?: string | undefined
   /** Encodes payloads. Default: `'structured'`, which keeps `Date`s and rejects class instances. */
-  readonly codec?: CodecOption<unknown> | undefined
+  readonly codec?: CodecOption | undefined
   /** The maximum number of unread payloads per iterator. Default: 1024. */
   readonly limit?: number | undefined
   /**
@@ -137,7 +137,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
       if (subscribers?.size === 0) this.#byTrigger.delete(trigger)
     }
     if (this.#byId.size > 0) return
-    this.#receiver?.close()
+    void this.#receiver?.close()
     this.#receiver = undefined
   }
 

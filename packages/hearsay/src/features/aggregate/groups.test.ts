@@ -60,7 +60,7 @@ describe('gauges by group', () => {
       '3.00',
       '1.00',
     ])
-    gauge.close()
+    void gauge.close()
     await net.advance(2 * ROUND_MS)
     expect(await areBusy()).not.toContain(true)
   })

@@ -38,7 +38,7 @@ export function hasParts(codec: unknown): codec is Readonly<Record<string, Codec
 
 /** @throws {HearsayError} `ERR_BAD_OPTION` */
 export function resolveCallCodec(codec: CallCodec = 'bytes'): Record<'request' | 'response', PartCodec> {
-  const parts = hasParts(codec) ? codec : { request: codec as CodecOption, response: codec as CodecOption }
+  const parts = hasParts(codec) ? codec : { request: codec, response: codec }
   const { request, response } = checkOptions(parts, { request: CODEC, response: CODEC }, 'codec')
   return { request: partCodec(request, 'the request'), response: partCodec(response, 'the response') }
 }

@@ -8,7 +8,7 @@ const TOKENS =
   (?: (?i) (?i) (?i: (?-i) (?m) (?s) (?U) (?i-s: (?-) (? (?= (?P<n> (?<m> (?P< \ \. \- \] \\ \_ \n \t \a \e \é \d \D \s \S \w \W \b \B
   \A \z \Z \C \Q \E \0 \1 \12 \141 \x \x61 \x{1F600} \x{110000} \pL \PL \p{Lu} \p{^Ll} \P{^Greek} \p{Any} \p{Nope} \pX \p
   [:alpha:] [:^upper:] [:punct:] [:space:] [:nope:] [a-z] [b-a] [\d-a] [[:word:]]`.split(/\s+/)
-const CHARS = [...'aaabbAkKsSéÉ😀λ017-_,:.]{}\\ \n\t\v\u212a\u017f']
+const CHARS = Array.from('aaabbAkKsSéÉ😀λ017-_,:.]{}\\ \n\t\v\u212a\u017f')
 
 /** Returns whether each text matches, or `'invalid'`. */
 function outcome(compile: () => (text: string) => boolean, texts: readonly string[]): boolean[] | 'invalid' {

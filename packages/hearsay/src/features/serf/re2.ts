@@ -67,7 +67,7 @@ export function compileExpression(expression: string): (text: string) => boolean
   return (text) => {
     let reached: State[] = []
     let before = ''
-    for (const after of [...text, '']) {
+    for (const after of [...Array.from(text), '']) {
       const pending = reached
       pending.push(start)
       reached = []
@@ -140,7 +140,7 @@ class Parser {
   #atoms(): Term[] {
     if (this.#take(/\(/y)) return this.#group()
     const quoted = this.#take(/\\Q(.*?)(?:\\E|$)/sy)?.[1]
-    if (quoted !== undefined) return [...quoted].map((char) => single({ consumes: this.#literal(char) }))
+    if (quoted !== undefined) return Array.from(quoted).map((char) => single({ consumes: this.#literal(char) }))
     const anchor = this.#take(/[$^]|\\[AbBz]/y)?.[0]
     if (anchor !== undefined) return [single({ asserts: assertion(anchor, this.#flags.includes('m')) })]
     if (this.#take(/\[/y)) return [single({ consumes: this.#bracketClass() })]

@@ -127,7 +127,7 @@ describe('Topic', () => {
     await a.topic('other').publish('not for us')
     await a.topic('t').publish('two')
     await net.advance(500)
-    topic.close()
+    void topic.close()
     await net.settle(reading)
     expect(texts).toEqual(['one', 'two'])
     const abort = new AbortController()
@@ -162,7 +162,7 @@ describe('Topic', () => {
   it('rejects a publish after it is closed, without affecting other handles', async () => {
     const node = await dataNetwork().createNode()
     const [closed, open] = [node.topic('t'), node.topic('t')]
-    closed.close()
+    void closed.close()
     await expect(closed.publish('x')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
     await expect(open.publish('x')).resolves.toMatchObject({ sequence: 1 })
   })

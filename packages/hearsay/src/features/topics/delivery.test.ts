@@ -382,7 +382,7 @@ describe('a new subscriber', () => {
     const inboxes = [subscribe(b)]
     for (let i = 1; i <= 20; i++) {
       await publish(net, a, `${i}`, 30)
-      inboxes.at(-1)?.topic.close()
+      void inboxes.at(-1)?.topic.close()
       inboxes.push(subscribe(b))
     }
     await net.advance(1000)
@@ -464,7 +464,7 @@ describe('routing by interest', () => {
     for (const node of nodes.slice(2, 12)) net.pause(node)
     await publish(net, publisher, 'around', 2500)
     for (const { lines } of inboxes.slice(11)) expect(lines.at(-1)).toBe('around')
-    for (const { topic } of inboxes) topic.close()
+    for (const { topic } of inboxes) void topic.close()
     for (const node of nodes.slice(2, 12)) net.resume(node)
     await net.advance(10_000)
     expect(await sendTen()).toBe(0)
@@ -643,7 +643,9 @@ describe('codecs', () => {
       a.topic('t', { codec: { encode: () => 1 as never, decode: () => 1 } }).publish(1),
     ]
     for (const attempt of attempts) await expect(attempt).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
-    expect(() => a.topic('t', { codec: 'xml' as 'json' })).toThrow('codec is "xml", but must be one of bytes, text, json')
+    expect(() => a.topic('t', { codec: 'xml' as 'json' })).toThrow(
+      'codec is "xml", but must be one of bytes, text, json',
+    )
     expect(() => a.topic('room-😀'.slice(0, 6))).toThrow('surrogate')
     expect(() => bytes.messages({ limit: 0 })).toThrow('limit is 0')
     expect(await bytes.publish('good')).toMatchObject({ sequence: 1 })

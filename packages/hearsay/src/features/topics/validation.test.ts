@@ -116,7 +116,7 @@ describe('a topic validator', () => {
     publish(a, Array(40).fill(large))
     await net.advance(10_000)
     expect(plain.length).toBeLessThan(40) // the backlog is full
-    stuck.close()
+    void stuck.close()
     await net.until(() => plain.length === 40)
     const log = logOf(next)
     publish(a, ['accept'])

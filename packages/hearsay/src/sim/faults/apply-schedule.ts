@@ -40,10 +40,10 @@ function begin(sim: Simulation, fault: Fault, { restart, onBegin }: ApplyOptions
   onBegin?.(now)
 }
 
-/** Calls `begin` now, and again for each repetition of the fault. */
-function repeat(sim: Simulation, fault: Fault, begin: () => void): void {
+/** Calls `start` now, and again for each repetition of the fault. */
+function repeat(sim: Simulation, fault: Fault, start: () => void): void {
   const { every } = fault
-  begin()
+  start()
   if (every === undefined) return
   const { periodMs, jitterMs = 0, times = Number.POSITIVE_INFINITY, untilMs = Number.POSITIVE_INFINITY } = every
   const first = sim.now
@@ -52,7 +52,7 @@ function repeat(sim: Simulation, fault: Fault, begin: () => void): void {
     const at = first + done * periodMs + lateMs
     if (done >= times || at > untilMs) return
     sim.at(at, () => {
-      begin()
+      start()
       plan(done + 1)
     })
   }

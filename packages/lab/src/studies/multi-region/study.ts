@@ -11,14 +11,14 @@ const DISTANCES = [300, 1200, 3000, 13_756]
 const REQUESTS = [46_860, 17_057, 9208, 8726, 13_756]
 
 /** Returns the first `count` requested keys of the real trace, or of a generated one with similar LRU hit rates. */
-export function loadTrace(data: DataFolder, random: Random, count: number): number[] {
+export function loadTrace(data: DataFolder, random: Random, length: number): number[] {
   const real = data.lines('cache-web12.txt', TRACE_LENGTH, (line) => {
     if (!/^\d{1,9}$/.test(line)) throw new Error(`the key is "${line.slice(0, 40)}", but must have 1 to 9 digits`)
     return Number(line)
   })
-  if (real !== undefined) return real.slice(0, count)
+  if (real !== undefined) return real.slice(0, length)
   const stack: number[] = []
-  return Array.from({ length: count }, () => {
+  return Array.from({ length: length }, () => {
     const range = random.weighted(REQUESTS)
     const [min = 1, max] = [DISTANCES[range - 1], DISTANCES[range]]
     const distance = max === undefined ? Number.POSITIVE_INFINITY : Math.ceil(min * (max / min) ** random.float())
