@@ -97,7 +97,12 @@ export type { Gauge, GaugeOptions } from './features/aggregate/gauge.ts'
 export type { Aggregate } from './features/aggregate/protocol/aggregates.ts'
 
 // Partitions
-export type { PartitionEvent, PartitionView } from './features/partition/partition-api.ts'
+export type {
+  LinkChange,
+  PartitionEvent,
+  PartitionSettings,
+  PartitionView,
+} from './features/partition/partition-api.ts'
 export type { Partition } from './features/partition/partition.ts'
 
 // Strict mode

@@ -1,5 +1,5 @@
 import type { StoreDifference } from 'hearsay/admin'
-import type { LinkChange, PartitionSettings } from '../../../packages/hearsay/src/features/partition/partition-api.ts'
+import type { crdt, payloads, store } from 'hearsay/plugins'
 import {
   type Aggregate,
   BoundedCounter,
@@ -33,9 +33,12 @@ import {
   type StoreInfo,
   type StoreSession,
   type UserEventDelivery,
+  type LinkChange,
+  type PartitionSettings,
 } from '../../../packages/hearsay/src/index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
-import type { DataNode } from '../../support/data-node.ts'
+
+type DataNode = HearsayNode<ReturnType<typeof crdt | typeof payloads | typeof store>[]>
 
 // This file is only compiled. It passes if it has no type errors.
 

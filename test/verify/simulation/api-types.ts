@@ -33,10 +33,10 @@ export const check: Check = {
 
 /** Returns the type assertions, with the imports that a user of the package would write. */
 function readAssertions(root: string): string {
-  const text = readFileSync(join(root, 'test', 'types', 'public-api.ts'), 'utf8')
+  const text = readFileSync(join(root, 'test/compatibility/types/public-api.ts'), 'utf8')
   return text
-    .replace("'../../packages/hearsay/src/index.ts'", "'hearsay'")
-    .replace("'../../packages/hearsay/src/testing/index.ts'", "'hearsay/testing'")
+    .replace("'../../../packages/hearsay/src/index.ts'", "'hearsay'")
+    .replace("'../../../packages/hearsay/src/testing/index.ts'", "'hearsay/testing'")
 }
 
 /** Breaks one assertion, to show that the check can fail. */

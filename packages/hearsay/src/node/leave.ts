@@ -22,6 +22,8 @@ export interface UnconfirmedState {
   readonly reason: 'no-peer' | 'timeout'
   /** Whether the state remains on this node's disk, from which a restart recovers it. */
   readonly isOnDisk: boolean
+  /** For a ring: the keys that no member confirmed. */
+  readonly keys?: readonly string[]
   /** A sentence that says what is affected, and what to do. */
   readonly message: string
 }

@@ -167,7 +167,7 @@ describe('ring: handoff', () => {
     for (const key of keysOf(25_000)) a.counts.set(key, 1)
     const closed = a.ring.close({ signal: AbortSignal.abort() })
     expect(a.node.stats().rings[0]?.keysToSend).toBeLessThanOrEqual(10_000)
-    expect((await closed).unconfirmed).toHaveLength(25_000)
+    expect((await closed).unconfirmed[0]?.keys).toHaveLength(25_000)
   })
 
   const broken: Record<string, [side: 'old' | 'new', hook: 'get' | 'set', fault: () => unknown]> = {
@@ -402,7 +402,7 @@ describe('ring: handoff', () => {
     }))
     const key = keyOwnedBy(a, 'a')
     await cluster.increment(a, [key])
-    expect(await net.settle(a.ring.close({ timeoutMs: 100 }))).toEqual({ unconfirmed: [key] })
+    expect(await net.settle(a.ring.close({ timeoutMs: 100 }))).toMatchObject({ unconfirmed: [{ keys: [key] }] })
     await net.advance(1000)
     expect(a.counts.get(key)).toBe(1)
   })
@@ -555,7 +555,10 @@ describe('ring: handoff', () => {
     isBroken = true
     const { unconfirmed } = await cluster.net.settle(a.node.leave({ timeoutMs: 1000 }))
     expect(unconfirmed).toMatchObject([{ kind: 'ring', message: expect.stringContaining('keys() failed') }])
-    expect(await cluster.codeOf(b.ring.close({ timeoutMs: 1000 }))).toBe('ERR_TIMEOUT')
+    expect(await cluster.codeOf(b.ring.drain({ timeoutMs: 1000 }))).toBe('ERR_TIMEOUT')
+    expect(await cluster.net.settle(b.ring.close({ timeoutMs: 1000 }))).toMatchObject({
+      unconfirmed: [{ message: expect.stringContaining('keys() failed') }],
+    })
   })
 
   it('reports the keys of the last member at once, and those that a timeout leaves behind', async () => {

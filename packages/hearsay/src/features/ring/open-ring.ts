@@ -192,10 +192,12 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   unconfirmed(keys: readonly string[]): UnconfirmedState[] {
     if (keys.length === 0 && this.scanFailure === undefined) return []
     const reason = this.stats().owners === 0 ? 'no-peer' : 'timeout'
-    const cause = reason === 'no-peer' ? 'no other member owns keys' : 'the leave timed out'
+    const cause = reason === 'no-peer' ? 'no other member owns keys' : 'the time ran out'
     const problem =
       this.scanFailure ?? `it could not hand over ${keys.length} key(s), such as "${keys[0]}", because ${cause}`
-    return [{ kind: 'ring', name: this.name, reason, isOnDisk: false, message: `ring "${this.name}": ${problem}` }]
+    return [
+      { kind: 'ring', name: this.name, reason, isOnDisk: false, keys, message: `ring "${this.name}": ${problem}` },
+    ]
   }
 
   protected override readyCheck(): ReadyCheck {

@@ -295,7 +295,7 @@ describe('StoreSession', () => {
     for (const token of ['', 'nonsense', `${session.token}AA`])
       expect(() => store.session(token)).toThrow('invalid session token')
     await store.close({ signal: AbortSignal.abort() })
-    expect(() => session.get('a')).toThrow('the store "x" is closed')
+    expect(() => session.get('a')).toThrow('store "x" is closed')
     await expect(session.set('a', '1')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
   })
 })
@@ -348,7 +348,7 @@ describe('store errors', () => {
     for (const [options, message] of [
       [{ fanOut: 3 }, 'did you mean "fanout"'],
       [{ periodMs: 0 }, 'store.periodMs'],
-      [{ conflicts: { 'a/': 'newest' } }, 'conflicts["a/"] is newest'],
+      [{ conflicts: { 'a/': 'newest' } }, 'conflicts["a/"] is "newest"'],
       [{ policy: 'panic' }, 'policy is panic'],
       [{ signal: AbortSignal.abort() }, 'already aborted'],
     ] as const) {
@@ -366,7 +366,7 @@ describe('store errors', () => {
     const waiting = expect(one.ready()).rejects.toMatchObject({ code: 'ERR_CLOSED' })
     abort.abort()
     await waiting
-    expect(() => one.get('a')).toThrow('the store "x" is closed')
+    expect(() => one.get('a')).toThrow('store "x" is closed')
     await net.settle(node.leave())
     await expect(two.set('a', '1')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
     await expect(node.store('x')).rejects.toMatchObject({ code: 'ERR_CLOSED' })

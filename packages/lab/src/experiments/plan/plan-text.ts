@@ -78,7 +78,7 @@ export function legend(performance: Performance, evaluated: readonly EvaluatedTa
 
 /** Says what each simulated member runs. */
 export function describeModel(conditions: Conditions): string {
-  if (modelFor(conditions) === 'default-node') return 'default nodes, including the traffic of their overlay'
+  if (modelFor(conditions) === 'default-node') return 'default nodes'
   return `ESTIMATE from the SWIM and Serf layers alone, because there are more than ${MAX_DEFAULT_NODES} members`
 }
 

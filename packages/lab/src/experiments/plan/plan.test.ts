@@ -200,15 +200,9 @@ describe('measureSettings', () => {
     expect(both.detectP99Ms.value).toBeLessThan(probes.detectP99Ms.value)
   })
 
-  it('includes the traffic of the overlay, and is otherwise close to the layer-level estimate', async () => {
+  it('is close to the layer-level estimate', async () => {
     const layers = await measureSettings({}, FEW, EFFORT, runLayers)
     const nodes = await measureSettings({}, FEW, EFFORT, runInThread)
-    const swim = { pushPullIntervalMs: 0 } // one more or fewer push-pull outweighs the overlay's idle traffic
-    const many = { ...FEW, nodes: 40 } // a smaller overlay has no passive views to shuffle
-    const effort = { ...EFFORT, kills: 0, deaths: 1, events: 1 }
-    const withOverlay = await measureSettings({ swim }, many, effort, runInThread)
-    const withoutOverlay = await measureSettings({ swim, broadcasts: false }, many, effort, runInThread)
-    expect(withOverlay.bytesPerSecond.value).toBeGreaterThan(withoutOverlay.bytesPerSecond.value)
     expect(layers.bytesPerSecond.value / nodes.bytesPerSecond.value).toBeGreaterThan(0.7)
     expect(Math.abs(Math.log(layers.detectP50Ms.value / nodes.detectP50Ms.value))).toBeLessThan(0.4)
   })

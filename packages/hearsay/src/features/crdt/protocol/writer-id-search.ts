@@ -6,6 +6,8 @@ import type { ValueSync } from './value-sync.ts'
 const DRAFT_TIMEOUT_MS = 3000
 /** How long to wait for a peer, which may have crashed. */
 const PEER_TIMEOUT_MS = 1000
+/** How often a lender is asked. This replica can learn of a transfer before the lender that it is addressed to. */
+const MAX_REQUESTS = 4
 
 /**
  * Finds a writer id for a replica's draft. The state names the replicas that hold spare ids, and each of them lends one
@@ -16,7 +18,7 @@ export class WriterIdSearch {
   readonly #ports: CrdtReplicatorPorts
   readonly #newSearch: () => ReplicaSurvey
   /** The replicas that have been asked. */
-  readonly #asked = new Map<string, { readonly sequence: number; readonly at: number }>()
+  readonly #asked = new Map<string, { readonly sequence: number; readonly at: number; readonly count: number }>()
   #search: { readonly peers: ReplicaSurvey; readonly at: number } | undefined
   #startedAt: number | undefined
   #hasTimedOut = false
@@ -40,31 +42,35 @@ export class WriterIdSearch {
   /** Returns whether an id may still arrive. */
   #askLenders(now: number): boolean {
     const lenders = this.#value.replica.writerIds.lenders()
-    if (lenders.some((lender) => this.#ask(lender, now))) return true
+    if (lenders.some((lender) => this.#ask(lender, now, MAX_REQUESTS))) return true
     if (lenders.length === 0 || this.#hasTimedOut) return false
     // The lenders are gone. Unless they crashed, a peer has their ids, and this replica has missed the transfer.
     this.#search ??= { peers: this.#newSearch(), at: now }
     const { peers, at } = this.#search
     peers.poll()
-    const awaited = peers.found.filter(({ replica, pulled }) => pulled < peers.since && this.#ask(replica, now))
+    const awaited = peers.found.filter(({ replica, pulled }) => pulled < peers.since && this.#ask(replica, now, 1))
     return awaited.length > 0 || (!peers.isComplete && now - at < PEER_TIMEOUT_MS)
   }
 
-  /** Asks a replica unless it has been asked. Returns whether its response is still to be expected. */
-  #ask(replica: string, now: number): boolean {
+  /** Asks a replica, and again after each response, up to `maxCount` times. Returns whether a response is to be expected. */
+  #ask(replica: string, now: number, maxCount: number): boolean {
     const value = this.#value
     const id = this.#ports.members.peerOf(replica.slice(0, replica.lastIndexOf('/')))
     if (id === undefined) return false
     const asked = this.#asked.get(replica)
-    if (asked === undefined) {
-      value.peers.add(id)
-      this.#asked.set(replica, { sequence: value.nextSequence(), at: now })
-      value.requestWriterId(id)
-      return true
+    if (asked !== undefined) {
+      const peer = value.peers.live.find((each) => each.id === id)
+      if (peer === undefined) return false
+      if (peer.fetched < asked.sequence) {
+        const isLate = now - asked.at >= PEER_TIMEOUT_MS
+        this.#hasTimedOut ||= isLate
+        return !isLate
+      }
+      if (asked.count >= maxCount) return false
     }
-    if (!value.peers.live.some((peer) => peer.id === id && peer.fetched < asked.sequence)) return false
-    if (now - asked.at < PEER_TIMEOUT_MS) return true
-    this.#hasTimedOut = true
-    return false
+    value.peers.add(id)
+    this.#asked.set(replica, { sequence: value.nextSequence(), at: now, count: (asked?.count ?? 0) + 1 })
+    value.requestWriterId(id)
+    return true
   }
 }
