@@ -211,7 +211,7 @@ describe('mailbox', () => {
       else net.cutPower(node)
     }
     expect((await net.settle(last.mail.send('bob', '1', { id: '1' }))).isDuplicate).toBe(true)
-    expect(await inbox(last)).toEqual(['2'])
+    expect(await inbox(last, 15_000)).toEqual(['2']) // its sync may first try the peers that have lost power
   })
 
   it('keeps the order of messages that are sent through nodes with different clocks', async () => {

@@ -14,6 +14,8 @@ async function cluster(strict: boolean) {
   const [owner, reader] = [await start('owner'), await start('reader')]
   const liar = await net.createNode({ name: 'liar', join: 'owner', plugins: [catalogForger()] })
   await net.advance(1000)
+  reader.handle('connect', () => {})
+  await net.settle(liar.request('reader', 'connect'))
   owner.catalog.register({ name: 'web' })
   await net.until(() => listed(reader) === 'owner/web' && listed(liar) === 'owner/web')
   return { net, start, owner, reader, liar }

@@ -109,8 +109,10 @@ it('keeps one inbound connection for all addresses that a member claims besides 
   const net = virtualNetwork({ strict: true })
   const server = await net.createNode({ name: 'server', plugins: [rawMessages()] })
   const options = { name: 'mallory', plugins: [rawMessages()], serf: { enabled: false } } as const
-  await net.createNode({ ...options, join: 'server' })
+  const mallory = await net.createNode({ ...options, join: 'server' })
   await net.advance(2000)
+  mallory.raw.send('server', {})
+  await net.advance(100)
   let most = 0
   for (let i = 0; i < 10; i++) {
     const copy = await net.createNode(options)

@@ -62,7 +62,6 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
 
   protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
     const isOverlapping = !this.#isStopped && !(await this.#election.close(options)) && !this.#isStopped
-    if (isOverlapping) this.#warnOfOverlap()
     this.stop()
     return isOverlapping
       ? [{ kind: 'singleton', name: this.name, reason: 'timeout', isOnDisk: false, message: this.#overlap }]

@@ -219,7 +219,7 @@ describe('singleton', () => {
       a.node.on('warning', ({ code }) => warnings.push(code))
       void a.job.close(timeoutMs === undefined ? {} : { timeoutMs })
       const hasOverlapped = (await net.until(() => b.job.isRunning, 26_000, 100)) < 25_000
-      expect([hasOverlapped, warnings]).toEqual(timeoutMs === undefined ? [false, []] : [true, ['ERR_HANDOFF_TIMEOUT']])
+      expect([hasOverlapped, warnings]).toEqual(timeoutMs === undefined ? [false, []] : [true, ['ERR_UNCONFIRMED']])
     }
   })
 

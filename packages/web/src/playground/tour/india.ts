@@ -53,7 +53,7 @@ export const INDIA: readonly Stop[] = [
     setup: { protocol: 'store', nodes: 20, durationMs: 11_000, settings: { push: false }, actions: [write(1000)] },
     task: 'Crash the server that set the price, and two more, while the price is still spreading.',
     button: 'Crash 3 servers',
-    change: { actions: [crash(2500, 0, 1, 2)] },
+    change: { actions: [crash(4000, 0, 1, 2)] },
     observers: [reach],
   },
   {

@@ -46,11 +46,11 @@ const PROMISES: Readonly<Record<string, Promised>> = {
     'All 500 nodes had the rumor after # rounds.',
     (_, rounds) => rounds <= 10,
   ],
-  // The servers crash 1.5 seconds after the write.
+  // The servers crash 3 seconds after the write.
   flipkart: [
     'All 20 nodes had the write after # s.',
     'All 17 running nodes had the write after # s.',
-    (whole) => whole > 1.5,
+    (whole) => whole > 3,
   ],
   'aarogya-setu': ['10 of 60 nodes had the rumor at the end.', 'All 60 nodes had the rumor after # rounds.'],
   timeouts: [`${MISTAKES} ${DETECTED}`, `${NO_MISTAKE} ${DETECTED}`, (_, __, short, ___, long) => long > short + 3],
