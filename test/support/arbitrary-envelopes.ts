@@ -1,6 +1,14 @@
 import fc from 'fast-check'
 import { MsgpackWriter } from 'hearsay-common/msgpack'
 import type { Message, Protocol } from 'hearsay/core'
+import {
+  ANNOUNCE_PROTOCOL,
+  BATCH_PROTOCOL,
+  ENDPOINT_PROTOCOL,
+  PUBSUB_PROTOCOL,
+  RUMOR_PROTOCOL,
+  STEM_PROTOCOL,
+} from 'hearsay-extras/unstable'
 import { CLOCK_PROTOCOL, CLOCK_TAGS } from '../../packages/extras/src/clock/protocol.ts'
 import { Addresses } from '../../packages/hearsay/src/codec/memberlist/addresses.ts'
 import { type Envelope, envelope, readEnvelope, writeEnvelope } from '../../packages/hearsay/src/core/protocol.ts'
@@ -47,7 +55,6 @@ import { PLUMTREE_PROTOCOL } from '../../packages/hearsay/src/replication/overla
 import { RENDEZVOUS_TAGS } from '../../packages/hearsay/src/replication/rendezvous/protocol/messages.ts'
 import { RENDEZVOUS_PROTOCOL } from '../../packages/hearsay/src/replication/rendezvous/protocol/protocol.ts'
 import { TUNNEL_PROTOCOL, TUNNEL_TAGS } from '../../packages/hearsay/src/transport/tunnel-protocol.ts'
-import * as protocols from '../../packages/hearsay/src/unstable.ts'
 import { CYCLON_TAGS } from '../../packages/lab/src/protocols/cyclon/messages.ts'
 import { CYCLON_PROTOCOL } from '../../packages/lab/src/protocols/cyclon/protocol.ts'
 import { EAGER_PUSH_PROTOCOL, EAGER_PUSH_TAGS } from '../../packages/lab/src/protocols/eager-push/protocol.ts'
@@ -58,11 +65,27 @@ import { SCUTTLEBUTT_PROTOCOL } from '../../packages/lab/src/protocols/scuttlebu
 import { STAR_PROTOCOL, STAR_TAGS } from '../../packages/lab/src/protocols/star/protocol.ts'
 import { ARBITRARY_BOOK, ARBITRARY_PEERS } from './arbitrary-messages.ts'
 
-/** The protocols of `hearsay/unstable`, the plugins and the lab. */
+/** The protocols of the library, the extras and the lab. */
 export const BUILT_IN_PROTOCOLS: readonly Protocol[] = [
-  ...Object.entries(protocols)
-    .filter(([name, value]) => name.endsWith('_PROTOCOL') && typeof value === 'object')
-    .map(([, protocol]) => protocol as Protocol),
+  AGGREGATION_PROTOCOL,
+  ANNOUNCE_PROTOCOL,
+  BATCH_PROTOCOL,
+  CRDT_PROTOCOL,
+  ENDPOINT_PROTOCOL,
+  FLOW_PROTOCOL,
+  HEARTBEAT_PROTOCOL,
+  HYPARVIEW_PROTOCOL,
+  PARTITION_PROTOCOL,
+  PAYLOADS_PROTOCOL,
+  PLUMTREE_PROTOCOL,
+  PUBSUB_PROTOCOL,
+  RENDEZVOUS_PROTOCOL,
+  RING_PROTOCOL,
+  RUMOR_PROTOCOL,
+  STEM_PROTOCOL,
+  STORE_PROTOCOL,
+  TOPIC_PROTOCOL,
+  TRACE_PROTOCOL,
   RPC_PROTOCOL,
   QUARANTINE_PROTOCOL,
   CONFIRM_PROTOCOL,

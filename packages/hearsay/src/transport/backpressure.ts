@@ -25,7 +25,7 @@ interface Waiter {
 export class Backpressure {
   /** How often congested peers are checked for progress, and a busy receiver reports it, in milliseconds. */
   readonly checkMs: number
-  readonly #host: Pick<Host, 'schedule'>
+  readonly #host: Pick<Host, 'schedule' | 'defer'>
   readonly #timeoutMs: number
   readonly #ping: (peer: PeerId) => void
   readonly #congested = new Set<QueueAddress>()
@@ -35,7 +35,7 @@ export class Backpressure {
   #isCheckScheduled = false
 
   /** @param ping - Asks a peer to report its progress. */
-  constructor(host: Pick<Host, 'schedule'>, timeoutMs: number, ping: (peer: PeerId) => void) {
+  constructor(host: Pick<Host, 'schedule' | 'defer'>, timeoutMs: number, ping: (peer: PeerId) => void) {
     this.checkMs = Math.max(1000, timeoutMs / 10) / CHECKS_UNTIL_STALLED
     this.#host = host
     this.#timeoutMs = timeoutMs
@@ -48,6 +48,11 @@ export class Backpressure {
       this.#congested.add(queue)
       this.#scheduleCheck()
     } else if (this.#congested.delete(queue)) this.#releaseWaiters()
+  }
+
+  /** Forgets a queue whose messages were dropped. Its senders learn of the loss before they can send more. */
+  remove(queue: QueueAddress): void {
+    if (this.#congested.delete(queue)) this.#host.defer(() => this.#releaseWaiters())
   }
 
   /** Records that a peer is reading. That is not enough to end a stall, because a new connection may stall again. */

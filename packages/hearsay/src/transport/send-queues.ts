@@ -157,7 +157,7 @@ export class SendQueues {
   /** Releases waiting senders and returns the unsent messages. The object must not be used afterwards. */
   discard(): Message[] {
     const queues = [...this.#queues.values()]
-    for (const queue of queues) this.#backpressure.set(queue, false)
+    for (const queue of queues) this.#backpressure.remove(queue)
     const unsent = [...this.#packets, ...queues.flatMap(({ messages }) => [...messages])]
     for (const outgoing of unsent) this.#budget.remove(outgoing)
     return unsent.map(({ message }) => message)

@@ -349,7 +349,7 @@ describe('store errors', () => {
       [{ fanOut: 3 }, 'did you mean "fanout"'],
       [{ periodMs: 0 }, 'store.periodMs'],
       [{ conflicts: { 'a/': 'newest' } }, 'conflicts["a/"] is "newest"'],
-      [{ policy: 'panic' }, 'policy is panic'],
+      [{ policy: 'panic' }, 'policy is "panic"'],
       [{ signal: AbortSignal.abort() }, 'already aborted'],
     ] as const) {
       await expect(node.store('y', options as OpenStoreOptions)).rejects.toThrow(message)

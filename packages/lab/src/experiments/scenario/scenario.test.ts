@@ -65,8 +65,10 @@ faults: [{ kind: partition, at: 20000, groups: [[0], [1, 2, 3, 4, 5, 6, 7]], dur
         ({ at, type, member }) => type === 'suspected' && member === 'n0' && at < 22_500,
       ).length
     }
-    expect(await suspicionsBy('accrual: {}')).toBe(7)
-    expect(await suspicionsBy('')).toBe(0)
+    // Without heartbeats, it depends on whether a probe of the node happens to be due.
+    const seeds = ['seed: 1', 'seed: 2', 'seed: 3']
+    expect(await Promise.all(seeds.map((seed) => suspicionsBy(`${seed}\naccrual: {}`)))).toEqual([7, 7, 7])
+    expect(await Promise.all(seeds.map(suspicionsBy))).toContain(0)
   })
 
   it('records a limited number of member events, but counts all of them', async () => {

@@ -229,7 +229,7 @@ describe('validation', () => {
     expect(() => layer.set('load', Number.NaN)).toThrow(RangeError)
     expect(() => layer.set('é'.repeat(65), 1)).toThrow('128 bytes')
     expect(() => layer.set('other', 1)).toThrow('limit of 1 quantities')
-    expect(() => node({ method: 'pull' as 'push-sum' })).toThrow('"push-pull" or "push-sum"')
+    expect(() => node({ method: 'pull' as 'push-sum' })).toThrow('one of push-pull, push-sum')
     expect(() => node({ cycles: 2 })).toThrow('aggregation.cycles')
     expect(() => layer.latest?.quantities.get('load')?.quantile(2)).not.toThrow()
   })
