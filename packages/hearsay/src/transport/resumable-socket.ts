@@ -71,6 +71,8 @@ export class ResumableSocket implements Socket {
   readonly #router: SocketRouter
   readonly #isDialer: boolean
   #tcp: Socket | undefined
+  /** The socket before a resumption. The peer may never have left it, and would take its closing for the end. */
+  #previousTcp: Socket | undefined
   /** The listener of the TCP socket that is in use. The events of any other are ignored. */
   #tcpListener: SocketListener | undefined
   #state: 'dialing' | 'open' | 'closed'
@@ -139,7 +141,8 @@ export class ResumableSocket implements Socket {
       onClose: (error) => isCurrent() && this.#onClose(error),
     }
     this.#tcpListener = listener
-    this.#tcp?.destroy()
+    this.#previousTcp?.destroy()
+    this.#previousTcp = this.#tcp
     this.#tcp = open(listener)
     return listener
   }
@@ -334,6 +337,8 @@ export class ResumableSocket implements Socket {
     const header = readResumption(chunk)
     if (header === undefined || !isAuthentic(header, this.secret) || header.offset > this.#received)
       return this.#close(NOT_RESUMED)
+    this.#previousTcp?.destroy()
+    this.#previousTcp = undefined
     this.#isResuming = false
     this.#failure = undefined
     this.#repeatedBytes = this.#received - header.offset
@@ -452,6 +457,7 @@ export class ResumableSocket implements Socket {
     this.#state = 'closed'
     this.#tcpListener = undefined
     this.#tcp?.destroy()
+    this.#previousTcp?.destroy()
     this.#router.remove(this)
   }
 }
