@@ -203,7 +203,7 @@ export function lockFolder(folder: string): Promise<{ close(): Promise<void> }> 
  * @throws {HearsayError} `ERR_CORRUPT`, `ERR_EMPTY_BACKUP`, `ERR_DISK_FULL` or `ERR_FILE`.
  * @example
  * const chunks: Uint8Array[] = []
- * await store.backup({ write: async (chunk) => void chunks.push(chunk.slice()) })
+ * await store.backup(async (chunk) => void chunks.push(chunk.slice()))
  * await saveBackup('stock.backup', chunks)
  */
 export function saveBackup(

@@ -18,7 +18,7 @@ type EventSink = (event: LayerEvent) => void
  * @example
  * const stack = new Stack(env)
  * const swim = stack.add(SWIM_TAGS, (own) => new Swim(own, swimOptions(), { node: 'web-1' }))
- * stack.mount(RUMOR_PROTOCOL, (own) => new Rumor(own, new UniformSampler(swim)))
+ * stack.mount(RUMOR_PROTOCOL, (own) => new Rumor(own, sampler))
  */
 export class Stack implements Layer {
   readonly #env: Env

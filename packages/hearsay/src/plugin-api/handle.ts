@@ -241,7 +241,12 @@ export function alreadyOpen(kind: string, name: string, how = 'on this node'): H
   )
 }
 
-/** Returns a context whose warnings also reach the handles of one name. */
+/**
+ * Returns a context whose warnings also reach the handles of one name.
+ *
+ * @example
+ * handleContext(context, 'queue', 'jobs').warn({ code: 'ERR_QUEUE_FULL', message: 'a job was refused' })
+ */
 export function handleContext<C extends Context>(context: C, kind: string, name: string): C {
   return { ...context, warn: (warning: NodeWarning) => context.warn({ ...warning, subject: subjectOf(kind, name) }) }
 }

@@ -6,9 +6,6 @@ const TRIES = 4
 
 /**
  * Samples peers uniformly from the full member list.
- *
- * @example
- * const targets = new UniformSampler(swim).sample(3)
  */
 export class UniformSampler implements PeerSampler {
   readonly #membership: Pick<Membership, 'node' | 'liveCount' | 'members' | 'randomLive'>

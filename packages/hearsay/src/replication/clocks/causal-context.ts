@@ -10,11 +10,6 @@ export interface Dot {
  * A set of observed events: a version vector that allows any number of gaps (Almeida, Shoker, Baquero, "Delta state
  * replicated data types", JPDC 2018, section 7.2). Consecutive events are stored as one interval, so a replica without
  * gaps takes two numbers.
- *
- * @example
- * const title = node.crdt('title', MvRegister).value
- * const seen: CausalContext = title.seen
- * title.set('Final', seen) // replaces only the values that were present when `seen` was read
  */
 export class CausalContext {
   readonly #runs = new Map<string, IntervalSet>()

@@ -16,9 +16,6 @@ export interface HybridClockOptions {
  * A hybrid logical clock (Kulkarni, Demirbas, Madappa, Avva, Leone, "Logical Physical Clocks", OPODIS 2014). Its
  * timestamps stay close to wall-clock time, respect causality, and keep increasing if the wall clock moves backward by up
  * to `maxAheadMs`. After a larger step, the clock follows the wall clock again.
- *
- * @example
- * const timestampWrite = ({ clock }: ReplicaContext<never>): HybridTimestamp => clock.next()
  */
 export class HybridClock {
   readonly #options: HybridClockOptions

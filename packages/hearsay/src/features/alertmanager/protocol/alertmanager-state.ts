@@ -21,9 +21,6 @@ const LANE = 1
 /**
  * The replicated state of an Alertmanager cluster: silences and the notification log. Like an Alertmanager, the node
  * stores the state, gossips updates, and includes it in push-pull exchanges.
- *
- * @example
- * const createState = (format: PartFormat) => new AlertmanagerState(env, swim, format, Date.now)
  */
 export class AlertmanagerState implements Layer {
   readonly #env: Env

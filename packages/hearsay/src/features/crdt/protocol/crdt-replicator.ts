@@ -28,10 +28,6 @@ type StackEvent =
  * The protocol layer that replicates named CRDTs. Deltas are broadcast, and missed ones are repaired by anti-entropy:
  * peers compare hashes and, if those differ, exchange summaries and deltas in both directions. The interval backs off
  * while a value is idle (Levis, Clausen, Hui, Gnawali, Ko, "The Trickle Algorithm", RFC 6206, section 4.2).
- *
- * @example
- * const createReplicator = (clock: HybridClock, ports: CrdtReplicatorPorts) =>
- *   new CrdtReplicator(env, 'web-1', clock, ports)
  */
 export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   readonly eventTypes: readonly string[] = [

@@ -43,9 +43,6 @@ const TIMER = { period: 0, poll: 1, lease: 2 } as const
  * with the last agreed configuration, and the policy decides what a minority may do. The guard also reports broken
  * links between present members, and the progress of healing when missing members return. See README.md for sources and
  * limitations.
- *
- * @example
- * const createGuard = (setup: PartitionSetup) => new PartitionGuard(env, sampler, setup)
  */
 export class PartitionGuard implements Layer<PartitionMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']

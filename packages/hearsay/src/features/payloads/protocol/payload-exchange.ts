@@ -32,13 +32,6 @@ export interface TransferCounters {
  *
  * A payload is split into parts that are verified by hash and fetched from any peer that has them. A node serves the
  * parts it has while it is still fetching, and receives each part once. Peers find each other by the payload's id.
- *
- * @example
- * const stack = new Stack(env)
- * const participants = new Participants(env)
- * const trackers = stack.mount(RENDEZVOUS_PROTOCOL, (own) => new Rendezvous(own, 'web-1', participants))
- * const sha256 = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
- * const exchange = stack.mount(PAYLOADS_PROTOCOL, (own) => new PayloadExchange(own, trackers, sha256))
  */
 export class PayloadExchange implements Layer<PayloadsMessage> {
   readonly eventTypes: readonly string[] = ['peers-found', 'member-gone']

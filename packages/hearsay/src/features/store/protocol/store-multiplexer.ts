@@ -17,9 +17,6 @@ type Event = PeersFoundEvent | MemberJoinedEvent | MemberGoneEvent | ConnectionL
 
 /**
  * The protocol layer that runs all named stores of a node. Each store syncs only with the peers that have it open.
- *
- * @example
- * const createStores = (ports: StoreMultiplexerPorts) => new StoreMultiplexer(env, ports)
  */
 export class StoreMultiplexer implements Layer<StoreMultiplexerMessage> {
   readonly eventTypes: readonly string[] = [

@@ -20,14 +20,6 @@ const MIN_PAUSE_MS = 1000
 /**
  * Topics that are routed by interest. A subscriber gets each message that is published after it has subscribed once and
  * in order, or a gap. The feature's README describes the protocol.
- *
- * @example
- * // Every node already has this layer, from the pubsub plugin.
- * function mountTopics({ mount, node, host }: PluginContext): void {
- *   const tracer = { onArrival() {}, onDuplicate() {} }
- *   const local = { name: node.name, instance: Number.parseInt(node.instance, 16), clock: () => host.elapsed(), tracer }
- *   mount(TOPIC_PROTOCOL, (own, members) => new Topics(own, { ...local, peers: members }, RETENTION_DEFAULTS))
- * }
  */
 export class Topics implements Layer<TopicProtocolMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']

@@ -40,9 +40,6 @@ const MAX_SEARCHES = 4
 /**
  * Peer discovery for interests that only a few members share. Each interest is hashed to a few tracker members, which
  * store the list of interested peers. Any member can query them, and no other member is involved.
- *
- * @example
- * const rendezvous = new Rendezvous(env, 'web-1', new Participants(env))
  */
 export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']

@@ -16,9 +16,6 @@ const MAX_SUBSCRIBERS = 1000
 /**
  * Backpressure for topics: a subscriber that falls behind sends time-limited pause requests directly to publishers,
  * like Ethernet pause frames (IEEE 802.3x, annex 31B). A paused node still relays other nodes' messages.
- *
- * @example
- * const flowControl = new TopicFlowControl(env)
  */
 export class TopicFlowControl implements Layer<Pause> {
   readonly eventTypes: readonly string[] = []

@@ -38,9 +38,6 @@ interface PendingRequest {
  *
  * Each node reports how long ago the publication arrived. Half the request's round-trip time converts that to the local
  * clock and is also the error bound (Cristian, "Probabilistic Clock Synchronization", Distributed Computing 3, 1989).
- *
- * @example
- * const tracer = new Tracer(env, sampler)
  */
 export class Tracer implements Layer<TraceMessage> {
   readonly eventTypes: readonly string[] = []
