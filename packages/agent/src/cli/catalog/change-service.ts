@@ -17,7 +17,7 @@ interface RegisterOptions extends ClientOptions {
   readonly meta?: readonly string[]
   readonly checkHttp?: string
   readonly checkTcp?: string
-  readonly LEASE_TTL?: number
+  readonly checkTtl?: number
   readonly checkInterval?: number
 }
 
@@ -63,14 +63,14 @@ async function register(name: string | undefined, options: RegisterOptions): Pro
 }
 
 function toDefinition(name: string | undefined, options: RegisterOptions): object {
-  const { id, address, port, tag, meta = [], checkHttp, checkTcp, LEASE_TTL, checkInterval } = options
+  const { id, address, port, tag, meta = [], checkHttp, checkTcp, checkTtl, checkInterval } = options
   if (checkInterval !== undefined && (checkHttp ?? checkTcp) === undefined)
     throw new CliError(EXIT.usage, '--check-interval needs --check-http or --check-tcp')
   const Interval = `${timerMs(checkInterval ?? DEFAULT_INTERVAL_SECONDS)}ms`
   const Checks = [
     ...(checkHttp === undefined ? [] : [{ HTTP: checkHttp, Interval }]),
     ...(checkTcp === undefined ? [] : [{ TCP: checkTcp, Interval }]),
-    ...(LEASE_TTL === undefined ? [] : [{ TTL: `${timerMs(LEASE_TTL)}ms` }]),
+    ...(checkTtl === undefined ? [] : [{ TTL: `${timerMs(checkTtl)}ms` }]),
   ]
   const Meta = Object.fromEntries(tagPairs(meta, '--meta'))
   return { Name: name, ID: id, Address: address, Port: port, Tags: tag, Meta, Checks }
