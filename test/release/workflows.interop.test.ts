@@ -62,7 +62,7 @@ describe('a release with the real npm and a local registry', () => {
     expect(repository.read('packages/lab/package.json')).not.toContain('git.example')
 
     expect((await repository.release(['publish', 'out'], env)).stderr).toContain('E403')
-    expect([...uploads.keys()]).toEqual(['hearsay'])
+    expect([...uploads.keys()]).toEqual(['hearsay', 'hearsay-extras'])
     refused = ''
     expect(await repository.release(['publish', 'out'], env)).toMatchObject({ code: 0, stderr: '' })
     expect([...uploads.keys()]).toEqual(['hearsay', 'hearsay-extras', 'hearsay-agent', 'hearsay-lab'])

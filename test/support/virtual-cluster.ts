@@ -5,7 +5,7 @@ import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts
 export async function createJoinedCluster<N extends HearsayNode>(net: VirtualNetwork<N>, size: number): Promise<N[]> {
   const nodes: N[] = []
   for (let i = 0; i < size; i++) {
-    nodes.push(await net.createNode({ name: `n${i}`, ...(i === 0 ? {} : { join: 'n0' }) }))
+    nodes.push((await net.createNode({ name: `n${i}`, ...(i === 0 ? {} : { join: 'n0' }) })) as N)
   }
   await net.until(() => nodes.every((node) => node.members().length === size))
   return nodes

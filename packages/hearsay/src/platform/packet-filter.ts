@@ -7,7 +7,7 @@ import type { Network, NetworkListener, Socket, SocketListener } from '../host/n
 import type { SocketNetwork } from './socket-network.ts'
 
 /**
- * @internal Returns whether traffic may pass to or from a `host:port` address.
+ * Returns whether traffic may pass to or from a `host:port` address.
  *
  * A rejected datagram is lost. A rejected step of a connection (dialing, data or closing) is retried until it passes,
  * as TCP would retransmit it. An inbound connection has the dialer's advertised address if the dialer is a filtered

@@ -6,7 +6,10 @@ import { DrainState } from './drain-state.ts'
  * The drain of a protocol without acknowledgments: keeps a leaving node up while its last message spreads.
  *
  * @example
- * const drain = new BestEffortDrain(context, 'announcements', 2000)
+ * const announcements: Plugin<{ drain: BestEffortDrain }> = {
+ *   name: 'announcements',
+ *   setup: (own) => ({ drain: new BestEffortDrain(own, 'announcements', 2000) }),
+ * }
  */
 export class BestEffortDrain {
   readonly #context: Context

@@ -73,7 +73,11 @@ export type Successor<N, O, Base = HearsayNode> = O extends { readonly plugins: 
   : N
 
 /** A node with the plugins of its network, and its own. */
-type Extended<Base, P extends readonly AnyPlugin[]> = P extends readonly [] ? Base : HearsayNode<P> & Base
+type Extended<Base, P extends readonly AnyPlugin[]> = HearsayNode extends Base
+  ? HearsayNode<P>
+  : P extends readonly []
+    ? Base
+    : HearsayNode<P> & Base
 
 /** Options for {@link VirtualNetwork.replace}. */
 export type ReplaceOptions = VirtualNodeOptions<readonly AnyPlugin[]> & {
