@@ -135,17 +135,7 @@ async function checkBundles(project: Project, report: Report): Promise<void> {
 
 async function checkTypes(project: Project, programs: Readonly<Record<string, string>>): Promise<void> {
   for (const [name, text] of Object.entries(programs)) project.write(name, text)
-  const flags = [
-    '--noEmit',
-    '--declaration',
-    '--strict',
-    '--skipLibCheck',
-    'false',
-    '--target',
-    'es2022',
-    '--types',
-    'node',
-  ]
+  const flags = ['--noEmit', '--strict', '--skipLibCheck', 'false', '--target', 'es2022', '--types', 'node']
   await project.run('tsc', ...flags, '--module', 'nodenext', ...Object.keys(programs))
   await project.run('tsc', ...flags, '--module', 'esnext', '--moduleResolution', 'bundler', 'types.mts')
 }

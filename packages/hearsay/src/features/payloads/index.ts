@@ -23,7 +23,7 @@ export interface PayloadsApi {
    * @throws {HearsayError} `ERR_NO_SUCH_FILE` or `ERR_FILE` if the file cannot be read; `ERR_TOO_LARGE`; `ERR_BUSY`;
    *   `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
-   * const { id } = await node.share('model.bin')
+   * const { id } = await node.share(new Uint8Array(1_000_000))
    * await node.topic('models').publish(id)
    */
   share(pathOrBytes: string | Uint8Array, options?: ShareOptions): Promise<SharedPayload>
@@ -72,7 +72,7 @@ export interface PayloadsStats {
  * import { payloads } from 'hearsay/plugins'
  *
  * const node = await createNode({ plugins: [payloads()] })
- * const { id } = await node.share('model.bin')
+ * const { id } = await node.share(new Uint8Array(1_000_000))
  */
 export function payloads(...none: []): Plugin<PayloadsApi, never, PayloadsStats> {
   checkNoOptions('payloads', none, 'node.share() or node.fetch()')
