@@ -63,6 +63,7 @@ async function run(block: Block): Promise<ProgramResult> {
       bundle: true,
       treeShaking: false,
       packages: 'external',
+      alias: { 'hearsay-common': inProject('packages/common/src') },
       format: 'esm',
       target: 'node20',
       tsconfigRaw: {},

@@ -77,7 +77,7 @@ cut_power() {
 # fragment PAGE TEXT: prints the one code block of a page that contains the text.
 fragment() {
   awk -v RS='```[a-z ]*\n' -v text="$2" 'NR % 2 == 0 && index($0, text) { print; found++ } END { exit found != 1 }' \
-    "${BASH_SOURCE[0]%/*}/../../$1"
+    "${BASH_SOURCE[0]%/*}/../../../$1"
 }
 
 # block N PAGE TEXT: runs that block on a host as it is written, and stops at the first command that fails.

@@ -1,7 +1,7 @@
 # Follows docs/guides/runbooks.md. Hosts 1 to 4 and 6 are the datacenter paris, whose gateway is host 1. Host 5 is london,
 # and uses etcd. The arguments after the root are etcd, Prometheus and dig.
 source "${0%/*}/hosts.sh"
-etcd=$2 prometheus=$3 dig=$4 project=${0%/*}/../..
+etcd=$2 prometheus=$3 dig=$4 project=${0%/*}/../../..
 runbook() { block "$1" docs/guides/runbooks.md "$2"; }
 new_key() { head -c 32 /dev/urandom | base64; }
 status_of() { on "$1" hearsay members | grep "^host-$2" || echo absent; }
