@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { type Mailbox, mailbox } from 'hearsay-extras'
 import { type Agent, createAgent } from '../../packages/agent/src/index.ts'
 import { createRevocation } from '../../packages/hearsay/src/index.ts'
-import { createReplayFile, type ReplayFile, stringifyReplayFile } from '../../packages/hearsay/src/sim/index.ts'
+import { createReplayFile, type ReplayFile, stringifyReplayFile } from '../../packages/lab/src/sim/replay-file.ts'
+import { createDataNode, type DataNode } from '../support/data-node.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { CLUSTER_KEY } from './fixtures.ts'
 import type { Identities } from './identities.ts'
 import { SAMPLE_VALUES } from './values.ts'
-import { createDataNode, type DataNode } from '../support/data-node.ts'
 
 /** The lifetime of everything that expires. The tests set the clock to the time of the recording. */
 export const WEEK_MS: number = 7 * 86_400_000

@@ -1,6 +1,6 @@
 import { ALERTMANAGER_PARTS } from '../../packages/hearsay/src/features/alertmanager/protocol/codec/part-format.ts'
-import { frameRpc } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-frames.ts'
-import { decodeRpc } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-reader.ts'
+import { frameRpc } from '../interop/gossipsub/codec/rpc-frames.ts'
+import { decodeRpc } from '../interop/gossipsub/codec/rpc-reader.ts'
 import { silenceData } from '../support/silence-part.ts'
 import { gossipSubCases } from '../vectors/check-gossipsub-vectors.ts'
 import { fromHex, loadOutcomeCases, loadVectors } from '../vectors/vector-files.ts'

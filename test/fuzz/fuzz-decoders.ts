@@ -1,10 +1,10 @@
 import { randomInt, Rng } from 'hearsay-common'
 import { COMMANDS } from '../../packages/agent/src/rpc/commands.ts'
 import { RequestReader } from '../../packages/agent/src/rpc/request-reader.ts'
-import { RpcFrameReader } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-frames.ts'
-import { decodeRpc } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-reader.ts'
-import { sizeOfRpc } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-size.ts'
-import { encodeRpc } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-writer.ts'
+import { RpcFrameReader } from '../interop/gossipsub/codec/rpc-frames.ts'
+import { decodeRpc } from '../interop/gossipsub/codec/rpc-reader.ts'
+import { sizeOfRpc } from '../../packages/extras/src/gossipsub/protocol/rpc-size.ts'
+import { encodeRpc } from '../interop/gossipsub/codec/rpc-writer.ts'
 import {
   coordinateCodec,
   PacketCodec,

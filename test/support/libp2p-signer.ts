@@ -1,6 +1,6 @@
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto'
-import { KEY_TYPE, type PublicKey } from '../../packages/extras/src/gossipsub/protocol/codec/peer-identity.ts'
-import type { Signer } from '../../packages/extras/src/gossipsub/protocol/codec/signed-messages.ts'
+import { KEY_TYPE, type PublicKey } from '../interop/gossipsub/codec/peer-identity.ts'
+import type { Signer } from '../interop/gossipsub/codec/signed-messages.ts'
 
 /** The DER prefixes of raw keys. */
 const DER = {

@@ -1,16 +1,8 @@
 import { isUint8Array } from 'node:util/types'
-import {
-  decodePublicKey,
-  keyInPeerId,
-  peerIdFromKey,
-} from '../../packages/extras/src/gossipsub/protocol/codec/peer-identity.ts'
-import { decodeRpc } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-reader.ts'
-import { encodeMessage, encodeRpc } from '../../packages/extras/src/gossipsub/protocol/codec/rpc-writer.ts'
-import {
-  signed,
-  signedBytes,
-  validateSigned,
-} from '../../packages/extras/src/gossipsub/protocol/codec/signed-messages.ts'
+import { decodePublicKey, keyInPeerId, peerIdFromKey } from '../interop/gossipsub/codec/peer-identity.ts'
+import { decodeRpc } from '../interop/gossipsub/codec/rpc-reader.ts'
+import { encodeMessage, encodeRpc } from '../interop/gossipsub/codec/rpc-writer.ts'
+import { signed, signedBytes, validateSigned } from '../interop/gossipsub/codec/signed-messages.ts'
 import { anonymous, type MessagePolicy } from '../../packages/extras/src/gossipsub/protocol/message-policies.ts'
 import {
   type Control,

@@ -44,6 +44,7 @@ const RANKS: Readonly<Record<string, number>> = {
 
   'lab/population': 2,
   'lab/protocols': 2,
+  'lab/sim': 2,
   'lab/layers': 4,
   'lab/workers': 4,
   'lab/maelstrom': 5,

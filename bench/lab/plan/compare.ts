@@ -1,7 +1,7 @@
 import type { Measurement } from '../../../packages/lab/src/experiments/experiment.ts'
 import { quantile } from '../../../packages/lab/src/experiments/measure.ts'
 import type { Samples } from '../../../packages/lab/src/experiments/plan/measure-settings.ts'
-import { predictNext, predictQuantile } from '../../../packages/lab/src/experiments/plan/prediction.ts'
+import { predictNext, predictQuantile } from '../../../test/support/prediction.ts'
 
 /** A measurement from a real cluster and the prediction from simulated ones. */
 export interface PlanComparison {

@@ -14,7 +14,7 @@ export {
   type EndpointGossipOptions,
 } from './endpoint-state/protocol/options.ts'
 export { ENDPOINT_PROTOCOL } from './endpoint-state/protocol/protocol.ts'
-export { sizeOfRpc } from './gossipsub/protocol/codec/rpc-size.ts'
+export { sizeOfRpc } from './gossipsub/protocol/rpc-size.ts'
 export type { GossipSubCounters } from './gossipsub/protocol/counters.ts'
 export { GossipSub, type GossipSubConfig } from './gossipsub/protocol/gossip-sub.ts'
 export { unsignedPolicy } from './gossipsub/protocol/message-policies.ts'

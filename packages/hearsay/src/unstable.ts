@@ -1,6 +1,7 @@
 /**
  * The raw protocol layers and the simulator, for `hearsay-lab`. **Unstable:** any release may change or remove them.
  */
+export { Bitset, Permutation } from 'hearsay-common'
 export * from './sim/index.ts'
 export { coordinateCodec } from './codec/serf/coordinates.ts'
 export { simWire } from './codec/sim-wire.ts'
@@ -37,7 +38,6 @@ export {
   retransmitLimit,
   suspicionTimeoutMs,
 } from './membership/swim/formulas.ts'
-export { MemberBase } from './membership/swim/member-base.ts'
 export {
   type Alive,
   type Dead,
@@ -47,7 +47,6 @@ export {
   type Versions,
 } from './membership/swim/messages.ts'
 export { swimOptions } from './membership/swim/options.ts'
-export { SharedMemberTable } from './membership/swim/shared-member-table.ts'
 export { Swim } from './membership/swim/swim.ts'
 export { BARE_VERSIONS, SERF_VERSIONS } from './membership/swim/versions.ts'
 export type { Contacts } from './replication/overlay/protocol/contacts.ts'
@@ -65,3 +64,7 @@ export { heartbeatSettings } from './membership/detection/phi/evidence/options.t
 export { SuspicionForwarder } from './membership/detection/phi/evidence/suspicion-forwarder.ts'
 export type { MemberSource } from './membership/detection/phi/heartbeats/heartbeats.ts'
 export { HEARTBEAT_PROTOCOL } from './membership/detection/phi/heartbeats/protocol.ts'
+export { type Members, NO_ROW, type Row } from './membership/swim/members.ts'
+export type { MemberState } from './membership/swim/messages.ts'
+export { changedViews } from './membership/swim/shared-views.ts'
+export { Suspicion } from './membership/swim/suspicion.ts'

@@ -47,9 +47,7 @@ function defineSimulation(): void {
   define({ sim, createLayer, createSimulation, env, peers, swim, sampler: new UniformSampler(swim) })
 
   const schedule = unstable.randomSchedule(sim.faults, { nodes: 5, durationMs: 10_000, intensity: 20 })
-  const run = { commit: '1a2b3c4', seed: 1, options: {}, schedule, fingerprint: null, traceHash: sim.traceHash }
   writeFileSync('faults.json', JSON.stringify(schedule))
-  writeFileSync('run.json', unstable.stringifyReplayFile(unstable.createReplayFile(run)))
 }
 
 function defineSets(source: string): void {

@@ -1,6 +1,6 @@
 import type { Connection, Libp2p, PeerId as TheirPeerId, Stream } from '@libp2p/interface'
-import { frameRpc, RpcFrameReader } from '../../../packages/extras/src/gossipsub/protocol/codec/rpc-frames.ts'
-import { signed } from '../../../packages/extras/src/gossipsub/protocol/codec/signed-messages.ts'
+import { frameRpc, RpcFrameReader } from './codec/rpc-frames.ts'
+import { signed } from './codec/signed-messages.ts'
 import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { LayerEvent } from '../../../packages/hearsay/src/core/event.ts'
 import type { NeighborEvent, TopicMessageEvent } from '../../../packages/hearsay/src/core/ports.ts'

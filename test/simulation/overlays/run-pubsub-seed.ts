@@ -1,7 +1,7 @@
 import { sampleItems } from 'hearsay-common'
 import { PUBSUB_PROTOCOL } from 'hearsay-extras/unstable'
 import type { Protocol } from 'hearsay/core'
-import { sizeOfRpc } from '../../../packages/extras/src/gossipsub/protocol/codec/rpc-size.ts'
+import { sizeOfRpc } from '../../../packages/extras/src/gossipsub/protocol/rpc-size.ts'
 import { GossipSub } from '../../../packages/extras/src/gossipsub/protocol/gossip-sub.ts'
 import { unsignedPolicy } from '../../../packages/extras/src/gossipsub/protocol/message-policies.ts'
 import type { Rpc } from '../../../packages/extras/src/gossipsub/protocol/messages.ts'

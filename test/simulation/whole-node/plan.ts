@@ -1,5 +1,6 @@
 import { namedSeed, randomFloat, randomInt, Rng } from 'hearsay-common'
-import { sampleTunables, type Tunables } from '../../../packages/hearsay/src/sim/index.ts'
+import type { Tunables } from '../../../packages/lab/src/sim/shrink.ts'
+import { sampleTunables } from './sample-tunables.ts'
 import { TUNABLES } from './tunables.ts'
 
 export const SECOND = 1000

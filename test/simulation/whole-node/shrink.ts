@@ -1,4 +1,4 @@
-import { ddmin } from '../../../packages/hearsay/src/sim/faults/ddmin.ts'
+import { ddmin } from '../../../packages/lab/src/sim/ddmin.ts'
 import type { Sabotage } from './cluster.ts'
 import type { Fault } from './plan.ts'
 import { type Outcome, runPlan } from './run.ts'

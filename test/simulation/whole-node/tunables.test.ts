@@ -1,9 +1,10 @@
 import { virtualNetwork } from 'hearsay/testing'
 import { planNode } from 'hearsay/unstable/node'
 import { describe, expect, it } from 'vitest'
-import { sampleTunables, type Tunables } from '../../../packages/hearsay/src/sim/index.ts'
+import type { Tunables } from '../../../packages/lab/src/sim/shrink.ts'
 import { type Fault, type Plan, planOf, planWith } from './plan.ts'
 import { runPlan } from './run.ts'
+import { sampleTunables } from './sample-tunables.ts'
 import { networkTunables, nodeTunables, TUNABLES } from './tunables.ts'
 
 const BASE = planWith('partition', 12, { workload: 'membership', nodes: 5 })

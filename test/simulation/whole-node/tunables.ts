@@ -1,10 +1,11 @@
 import { namedSeed, randomFloat, Rng } from 'hearsay-common'
-import type { TunableChoices, Tunables } from '../../../packages/hearsay/src/sim/index.ts'
 import type {
   VirtualNetwork,
   VirtualNetworkOptions,
   VirtualNodeOptions,
 } from '../../../packages/hearsay/src/testing/index.ts'
+import type { Tunables } from '../../../packages/lab/src/sim/shrink.ts'
+import type { TunableChoices } from './sample-tunables.ts'
 
 /** The extreme values that a run may use for each setting. README.md explains which settings are excluded. */
 export const TUNABLES: TunableChoices = {

@@ -5,8 +5,8 @@ import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import { SERF_TAGS } from '../membership/serf/messages.ts'
 import { type MemberRecord, type PushPull, SWIM_TAGS } from '../membership/swim/messages.ts'
-import { MemberBase } from '../membership/swim/member-base.ts'
-import { SharedMemberTable } from '../membership/swim/shared-member-table.ts'
+import { MemberBase } from '../../../lab/src/sim/member-base.ts'
+import { SharedMemberTable } from '../../../lab/src/sim/shared-member-table.ts'
 import { simWire, virtualAddress } from './sim-wire.ts'
 
 const NODES = 3000

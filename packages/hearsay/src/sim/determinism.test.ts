@@ -1,17 +1,11 @@
 import { randomInt } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { type LayerScript, ScriptedLayer } from '../../../../test/support/scripted-layer.ts'
+import { toJsonLines } from '../../../lab/src/sim/json-lines.ts'
 import type { Env, PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import { SWIM_TAGS } from '../membership/swim/messages.ts'
-import {
-  applySchedule,
-  type NetworkOptions,
-  randomSchedule,
-  type SimOptions,
-  Simulation,
-  toJsonLines,
-} from './index.ts'
+import { applySchedule, type NetworkOptions, randomSchedule, type SimOptions, Simulation } from './index.ts'
 
 const NODES = 6
 const LOSSY: NetworkOptions = {

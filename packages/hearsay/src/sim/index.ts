@@ -1,11 +1,3 @@
-export {
-  type ReplayFile,
-  REPLAY_FILE_SCHEMA,
-  type Json,
-  createReplayFile,
-  parseReplayFile,
-  stringifyReplayFile,
-} from './replay-file.ts'
 export type { Rng } from 'hearsay-common'
 export type { Counters } from './engine/counters.ts'
 export type { SimOptions, Wire } from './engine/options.ts'
@@ -14,16 +6,7 @@ export { type EventListener, Simulation } from './engine/simulation.ts'
 export { applySchedule, type ApplyOptions } from './faults/apply-schedule.ts'
 export { checkSchedule } from './faults/check-schedule.ts'
 export type * from './faults/fault.ts'
-export {
-  shrink,
-  type ShrinkCase,
-  type ShrinkOptions,
-  type ShrinkRun,
-  type ShrinkResult,
-  shrinkSteps,
-} from './faults/shrink.ts'
 export { churnFromTrace, type ChurnOptions, poissonChurn, type Session } from './faults/churn.ts'
-export { checkTunables, sampleTunables, type TunableChoices, type Tunables } from './faults/tunables.ts'
 export {
   BASIC_FAULTS,
   RANDOM_FAULTS,
@@ -31,8 +14,7 @@ export {
   randomSchedule,
   type RandomScheduleOptions,
 } from './faults/random-schedule.ts'
-export { always, type Deadline, eventually, never, sometimes } from './invariants/always.ts'
-export { fingerprintOf, type Invariant, InvariantError, type InvariantKind } from './invariants/invariant.ts'
+export { fingerprintOf, type Invariant, InvariantError, type InvariantKind } from './invariant.ts'
 export type { Bandwidth } from './network/interfaces.ts'
 export type { Latency, LinkLatency, ZoneLatency } from './network/latency.ts'
 export type { BurstLoss, Loss } from './network/loss.ts'
@@ -47,7 +29,5 @@ export {
 } from './network/rule.ts'
 export { compareRuns, type Comparison, type Difference, type SimulationFactory } from './replay/compare-runs.ts'
 export { failureShare, fork, type ForkOptions, type Moment, runTo, type Share, failureRate } from './replay/fork.ts'
-export { type ChromeTraceOptions, toChromeTrace } from './trace/chrome-trace.ts'
-export { toJsonLines } from './trace/json-lines.ts'
 export type { TraceMode } from './trace/recorder.ts'
 export { type TraceEntry, type TraceKind } from './trace/trace-entry.ts'

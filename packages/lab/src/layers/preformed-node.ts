@@ -1,13 +1,7 @@
 import type { SwimOptions } from 'hearsay'
-import {
-  BARE_VERSIONS,
-  MemberBase,
-  SharedMemberTable,
-  type Simulation,
-  Swim,
-  SWIM_TAGS,
-  swimOptions,
-} from 'hearsay/unstable'
+import { BARE_VERSIONS, type Simulation, Swim, SWIM_TAGS, swimOptions } from 'hearsay/unstable'
+import { MemberBase } from '../sim/member-base.ts'
+import { SharedMemberTable } from '../sim/shared-member-table.ts'
 import { initialAlive } from './introduce.ts'
 import type { MountLayers } from './layer-cluster.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { SeenUpdates } from './shared-member-table.ts'
+import { SeenUpdates } from '../../../../lab/src/sim/shared-member-table.ts'
 
 describe('SeenUpdates', () => {
   it('remembers added updates', () => {

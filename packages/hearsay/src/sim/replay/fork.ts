@@ -1,6 +1,6 @@
 import { deriveSeed, integer, wilsonInterval } from 'hearsay-common'
 import type { Simulation } from '../engine/simulation.ts'
-import { InvariantError } from '../invariants/invariant.ts'
+import { InvariantError } from '../invariant.ts'
 
 /** A point in a run: a virtual time or an event count. */
 export type Moment = { readonly atMs: number } | { readonly event: number }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { toJsonLines } from './json-lines.ts'
+import { toJsonLines } from '../../../../lab/src/sim/json-lines.ts'
 import { Recorder, TRACE, TraceHash, type TraceMode } from './recorder.ts'
 import { TRACE_KINDS, type TraceEntry } from './trace-entry.ts'
 

@@ -1,4 +1,5 @@
-import { eventually, type Invariant, type Simulation } from 'hearsay/unstable'
+import type { Invariant, Simulation } from 'hearsay/unstable'
+import { eventually } from '../../sim/invariants.ts'
 import type { AgreementChecker } from './agreement.ts'
 import type { EventualAgreement, Incident, ScenarioProperty } from './property.ts'
 

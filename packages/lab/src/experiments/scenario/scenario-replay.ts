@@ -1,4 +1,5 @@
-import { createReplayFile, NETWORK_DEFAULTS, parseReplayFile, type ReplayFile, swimOptions } from 'hearsay/unstable'
+import { NETWORK_DEFAULTS, swimOptions } from 'hearsay/unstable'
+import { createReplayFile, parseReplayFile, type ReplayFile } from '../../sim/replay-file.ts'
 import { ExperimentOptionError } from '../option-error.ts'
 import { checkScenario, isValidationError, SCENARIO_KEYS } from './check-scenario.ts'
 import type { Scenario } from './scenario.ts'

@@ -1,4 +1,10 @@
-import { type ShrinkCase, type ShrinkOptions, type ShrinkResult, type ShrinkRun, shrinkSteps } from 'hearsay/unstable'
+import {
+  type ShrinkCase,
+  type ShrinkOptions,
+  type ShrinkResult,
+  type ShrinkRun,
+  shrinkSteps,
+} from '../../sim/shrink.ts'
 import { ScenarioRun } from './scenario-run.ts'
 import type { Scenario } from './scenario.ts'
 

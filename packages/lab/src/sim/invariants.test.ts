@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
-import { Simulation } from '../engine/simulation.ts'
-import { always, eventually, never, sometimes } from './always.ts'
-import { fingerprintOf, type Invariant, InvariantError } from './invariant.ts'
+import { ScriptedLayer } from '../../../../test/support/scripted-layer.ts'
+import { Simulation } from '../../../hearsay/src/sim/engine/simulation.ts'
+import { always, eventually, never, sometimes } from './invariants.ts'
+import { fingerprintOf, type Invariant, InvariantError } from '../../../hearsay/src/sim/invariant.ts'
 
 /** One node that emits an event every 100 ms. */
 function ticking(seed = 5): Simulation {

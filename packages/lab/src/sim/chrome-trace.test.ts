@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
-import type { Env, PeerId } from '../../core/env.ts'
-import { SWIM_TAGS } from '../../membership/swim/messages.ts'
-import { Simulation } from '../engine/simulation.ts'
-import { applySchedule } from '../faults/apply-schedule.ts'
-import type { FaultSchedule } from '../faults/fault.ts'
+import { ScriptedLayer } from '../../../../test/support/scripted-layer.ts'
+import type { Env, PeerId } from '../../../hearsay/src/core/env.ts'
+import { SWIM_TAGS } from '../../../hearsay/src/membership/swim/messages.ts'
+import { Simulation } from '../../../hearsay/src/sim/engine/simulation.ts'
+import { applySchedule } from '../../../hearsay/src/sim/faults/apply-schedule.ts'
+import type { FaultSchedule } from '../../../hearsay/src/sim/faults/fault.ts'
 import { type ChromeTraceOptions, toChromeTrace } from './chrome-trace.ts'
-import type { TraceEntry, TraceKind } from './trace-entry.ts'
+import type { TraceEntry, TraceKind } from '../../../hearsay/src/sim/trace/trace-entry.ts'
 
 const REQUEST = { tag: SWIM_TAGS.streamPing, expectsReply: true }
 

@@ -6,7 +6,13 @@ import {
   writeTextField,
   writeVarintField,
 } from 'hearsay-common/protobuf'
-import type { Control, IdList, Prune, Rpc, PubSubMessage } from '../messages.ts'
+import type {
+  Control,
+  IdList,
+  Prune,
+  Rpc,
+  PubSubMessage,
+} from '../../../../packages/extras/src/gossipsub/protocol/messages.ts'
 import { CONTROL, ID_LIST, IHAVE, MESSAGE, PEER_INFO, PRUNE, RPC, SUBSCRIPTION } from './rpc-fields.ts'
 
 /** Encodes a GossipSub v1.2 RPC. Data that libp2p has no field for (hop counts, chokes) is omitted. */

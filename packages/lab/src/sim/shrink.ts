@@ -1,8 +1,11 @@
 import { integer, positive } from 'hearsay-common'
+import type { Fault, FaultSchedule } from 'hearsay/unstable'
+import type { Json } from './replay-file.ts'
 import { ddmin } from './ddmin.ts'
-import type { Fault, FaultSchedule } from './fault.ts'
 import { simplerFaults, withDuration, withoutNodesFrom } from './simplify-fault.ts'
-import type { Tunables } from './tunables.ts'
+
+/** The overridden settings and their values. Other settings keep their defaults. */
+export type Tunables = Readonly<Record<string, Json>>
 
 /** The inputs of a run that can be shrunk. */
 export interface ShrinkCase {

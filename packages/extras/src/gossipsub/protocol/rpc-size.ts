@@ -1,5 +1,5 @@
 import { utf8Length, varintLength } from 'hearsay-common'
-import type { Control, Rpc, PubSubMessage } from '../messages.ts'
+import type { Control, Rpc, PubSubMessage } from './messages.ts'
 
 /** Returns the size of a GossipSub RPC in libp2p's wire format, in bytes, without encoding it. */
 export function sizeOfRpc({ subscriptions = [], publish = [], control }: Rpc): number {

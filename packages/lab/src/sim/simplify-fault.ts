@@ -1,4 +1,4 @@
-import type { Fault, Repetition } from './fault.ts'
+import type { Fault, Repetition } from 'hearsay/unstable'
 
 /** Returns the fault with a changed duration, or undefined if it has no duration or the duration is unchanged. */
 export function withDuration(fault: Fault, change: (ms: number) => number): Fault | undefined {

@@ -12,7 +12,7 @@ import {
   type PubSubMessage,
   type Rpc,
   type Subscription,
-} from '../messages.ts'
+} from '../../../../packages/extras/src/gossipsub/protocol/messages.ts'
 import { CONTROL, ID_LIST, IHAVE, MESSAGE, PEER_INFO, PRUNE, RPC, SUBSCRIPTION } from './rpc-fields.ts'
 
 /** Limits on one GossipSub RPC. */

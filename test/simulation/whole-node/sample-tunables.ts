@@ -1,11 +1,9 @@
 import { formatValue, namedSeed, object, randomFloat, randomInt, Rng } from 'hearsay-common'
-import type { Json } from '../replay-file.ts'
+import type { Json } from '../../../packages/lab/src/sim/replay-file.ts'
+import type { Tunables } from '../../../packages/lab/src/sim/shrink.ts'
 
 /** For each tunable setting, the unusual but valid values that a run may use instead of the default. */
 export type TunableChoices = Readonly<Record<string, readonly Json[]>>
-
-/** The overridden settings and their values. Other settings keep their defaults. */
-export type Tunables = Readonly<Record<string, Json>>
 
 /** FoundationDB activates a quarter of its BUGGIFY points in each run. */
 const SHARE = 0.25

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { checkGossipSubVectors } from '../../../../../../test/vectors/check-gossipsub-vectors.ts'
+import { checkGossipSubVectors } from '../../../vectors/check-gossipsub-vectors.ts'
 import { decodeRpc } from './rpc-reader.ts'
 
 const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'hex'))

@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { checkSchedule } from './check-schedule.ts'
+import { checkSchedule } from '../../../hearsay/src/sim/faults/check-schedule.ts'
 import { ddmin, type MinimizedList } from './ddmin.ts'
-import type { Fault, FaultSchedule } from './fault.ts'
-import { RANDOM_FAULTS, randomSchedule } from './random-schedule.ts'
+import type { Fault, FaultSchedule } from '../../../hearsay/src/sim/faults/fault.ts'
+import { RANDOM_FAULTS, randomSchedule } from '../../../hearsay/src/sim/faults/random-schedule.ts'
 import { shrink, type ShrinkCase, type ShrinkOptions, type ShrinkRun } from './shrink.ts'
 import { withoutNodesFrom } from './simplify-fault.ts'
 

@@ -1,4 +1,4 @@
-import type { Measurement } from '../experiment.ts'
+import type { Measurement } from '../../packages/lab/src/experiments/experiment.ts'
 
 /** Options for prediction intervals. */
 export interface PredictionOptions {

@@ -1,6 +1,10 @@
 import { sameBytes } from 'hearsay-common'
-import { idFromPublisher, idFromBytes, type MessagePolicy } from '../message-policies.ts'
-import type { MessageId, PubSubMessage } from '../messages.ts'
+import {
+  idFromPublisher,
+  idFromBytes,
+  type MessagePolicy,
+} from '../../../../packages/extras/src/gossipsub/protocol/message-policies.ts'
+import type { MessageId, PubSubMessage } from '../../../../packages/extras/src/gossipsub/protocol/messages.ts'
 import { decodePublicKey, keyInPeerId, peerIdFromKey, type PublicKey } from './peer-identity.ts'
 import { encodeMessage } from './rpc-writer.ts'
 

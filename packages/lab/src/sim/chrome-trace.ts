@@ -1,6 +1,5 @@
 import { atLeast, integer } from 'hearsay-common'
-import type { Fault, FaultSchedule } from '../faults/fault.ts'
-import type { TraceEntry, TraceKind } from './trace-entry.ts'
+import type { Fault, FaultSchedule, TraceEntry, TraceKind } from 'hearsay/unstable'
 
 /** Options for {@link toChromeTrace}. */
 export interface ChromeTraceOptions {

@@ -1,6 +1,6 @@
 import { normal, randomFloat, Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import type { Measurement } from '../experiment.ts'
+import type { Measurement } from '../../packages/lab/src/experiments/experiment.ts'
 import { predictNext, predictQuantile } from './prediction.ts'
 
 const LEVEL = { level: 0.95 }

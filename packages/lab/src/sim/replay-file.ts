@@ -1,6 +1,5 @@
 import { formatValue, integer, object } from 'hearsay-common'
-import { checkSchedule } from './faults/check-schedule.ts'
-import type { FaultSchedule } from './faults/fault.ts'
+import { checkSchedule, type FaultSchedule } from 'hearsay/unstable'
 
 /** A value that JSON can represent. */
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [key: string]: Json }

@@ -1,12 +1,19 @@
-import { Bitset, Permutation, randomInt } from 'hearsay-common'
-import type { PeerId } from '../../core/env.ts'
-import type { MemberView } from '../../core/ports.ts'
+import { type MemberView, type PeerId, randomInt } from 'hearsay/core'
+import {
+  Bitset,
+  Permutation,
+  changedViews,
+  type Dead,
+  type Members,
+  type MemberState,
+  NO_ROW,
+  type Row,
+  type Suspect,
+  type Suspicion,
+  type Versions,
+} from 'hearsay/unstable'
 import type { MemberBase } from './member-base.ts'
-import { type Members, NO_ROW, type Row } from './members.ts'
-import type { Dead, MemberState, Suspect, Versions } from './messages.ts'
 import { RowChanges } from './row-changes.ts'
-import { changedViews } from './shared-views.ts'
-import type { Suspicion } from './suspicion.ts'
 
 /** The number of updates tracked. */
 const CAPACITY = 1 << 13

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { checkTunables, sampleTunables, type TunableChoices, type Tunables } from './tunables.ts'
+import type { Tunables } from '../../../packages/lab/src/sim/shrink.ts'
+import { checkTunables, sampleTunables, type TunableChoices } from './sample-tunables.ts'
 
 const CHOICES: TunableChoices = { buffer: [1, 8], lag: [20], order: [{ probability: 1 }], isEager: [false] }
 

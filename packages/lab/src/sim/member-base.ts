@@ -1,8 +1,5 @@
-import type { PeerId } from '../../core/env.ts'
-import type { Message } from '../../core/message.ts'
-import type { MemberView } from '../../core/ports.ts'
-import { NO_ROW, type Row } from './members.ts'
-import type { MemberState } from './messages.ts'
+import type { MemberView, Message, PeerId } from 'hearsay/core'
+import { type MemberState, NO_ROW, type Row } from 'hearsay/unstable'
 
 /**
  * The initial member list that all nodes of a simulated cluster share, with every member alive.

@@ -1,4 +1,4 @@
-import type { Suspicion } from './suspicion.ts'
+import type { Suspicion } from 'hearsay/unstable'
 
 /**
  * One node's differences from the shared base, by slot. Each takes 21 bytes; a simulation of 75,000 nodes with 750

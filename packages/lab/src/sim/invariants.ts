@@ -1,5 +1,5 @@
 import { atLeast } from 'hearsay-common'
-import type { Invariant, InvariantKind } from './invariant.ts'
+import type { Invariant, InvariantKind } from 'hearsay/unstable'
 
 /**
  * Creates an invariant that requires `predicate` to be true at every check.

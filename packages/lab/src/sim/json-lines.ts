@@ -1,4 +1,4 @@
-import type { TraceEntry } from './trace-entry.ts'
+import type { TraceEntry } from 'hearsay/unstable'
 
 /**
  * Serializes a trace as JSON Lines with a fixed field order, so that two runs can be compared with `diff`.

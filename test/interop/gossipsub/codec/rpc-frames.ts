@@ -1,5 +1,5 @@
 import { varintLength, WireError } from 'hearsay-common'
-import type { Rpc } from '../messages.ts'
+import type { Rpc } from '../../../../packages/extras/src/gossipsub/protocol/messages.ts'
 import { decodeRpc, RPC_LIMITS, type RpcLimits } from './rpc-reader.ts'
 import { encodeRpc } from './rpc-writer.ts'
 

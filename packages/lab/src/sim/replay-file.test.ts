@@ -1,6 +1,6 @@
 import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { RANDOM_FAULTS, randomSchedule } from './faults/random-schedule.ts'
+import { RANDOM_FAULTS, randomSchedule } from '../../../hearsay/src/sim/faults/random-schedule.ts'
 import {
   type ReplayFile,
   REPLAY_FILE_SCHEMA,

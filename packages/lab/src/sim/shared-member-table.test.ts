@@ -1,14 +1,14 @@
 import fc from 'fast-check'
 import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import type { PeerId } from '../../core/env.ts'
-import type { MemberView } from '../../core/ports.ts'
+import type { PeerId } from '../../../hearsay/src/core/env.ts'
+import type { MemberView } from '../../../hearsay/src/core/ports.ts'
 import { MemberBase } from './member-base.ts'
-import { MemberTable } from './member-table.ts'
-import { type Members, NO_ROW, type Row } from './members.ts'
-import { MEMBER_STATES } from './messages.ts'
+import { MemberTable } from '../../../hearsay/src/membership/swim/member-table.ts'
+import { type Members, NO_ROW, type Row } from '../../../hearsay/src/membership/swim/members.ts'
+import { MEMBER_STATES } from '../../../hearsay/src/membership/swim/messages.ts'
 import { SharedMemberTable } from './shared-member-table.ts'
-import { SERF_VERSIONS } from './versions.ts'
+import { SERF_VERSIONS } from '../../../hearsay/src/membership/swim/versions.ts'
 
 const BASE = 12
 

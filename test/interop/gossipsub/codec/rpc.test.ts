@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { WireError } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import { PUBSUB_TAGS, type Rpc } from '../messages.ts'
+import { PUBSUB_TAGS, type Rpc } from '../../../../packages/extras/src/gossipsub/protocol/messages.ts'
 import { frameRpc, RpcFrameReader } from './rpc-frames.ts'
 import { decodeRpc, RPC_LIMITS } from './rpc-reader.ts'
-import { sizeOfRpc } from './rpc-size.ts'
+import { sizeOfRpc } from '../../../../packages/extras/src/gossipsub/protocol/rpc-size.ts'
 import { encodeRpc } from './rpc-writer.ts'
 
 const bytes = fc.uint8Array({ maxLength: 300 })
