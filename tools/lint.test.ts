@@ -250,7 +250,7 @@ describe('a deliberate violation is caught', () => {
     it(rule.name, async () => {
       const together = rule === cyclesRule
       const found = await rule.find(createProject(caught))
-      const flagged = new Set(found.map((finding) => finding.file.replace(/\/base$/, '/base/a.ts')))
+      const flagged = new Set(found.map((finding) => finding.file.replace(/\/io$/, '/io/a.ts')))
       if (together) expect(found).toHaveLength(1)
       else expect([...flagged].sort()).toEqual(Object.keys(caught).sort())
       expect(await rule.find(createProject(allowed))).toEqual([])

@@ -1,6 +1,15 @@
 import type { HearsayNode, NodeOptions } from 'hearsay'
 import type { AnyPlugin } from 'hearsay/plugin-api'
-import { catalog, type CatalogOptions, crdt, federation, payloads, store } from 'hearsay/plugins'
+import {
+  alertmanager,
+  type AlertmanagerApi,
+  catalog,
+  type CatalogOptions,
+  crdt,
+  federation,
+  payloads,
+  store,
+} from 'hearsay/plugins'
 import type { AgentStoreOptions } from './agent-stores.ts'
 import { bootId } from './boot.ts'
 import type { AclOptions } from './consul/acl.ts'
@@ -18,8 +27,8 @@ type AgentPlugins = readonly ReturnType<
   typeof store | typeof crdt | typeof payloads | typeof catalog | typeof federation
 >[]
 
-/** The node of an agent. It has the `store`, `crdt`, `payloads`, `catalog` and `federation` plugins besides the default ones. */
-export type AgentNode = HearsayNode<AgentPlugins>
+/** The node of an agent. It has the `store`, `crdt`, `payloads`, `catalog` and `federation` plugins besides the default ones, and `alertmanager` in that dialect. */
+export type AgentNode = HearsayNode<AgentPlugins> & Partial<AlertmanagerApi>
 
 /** The result of reloading the configuration: the keys of the settings that changed. */
 export interface ReloadResult {
@@ -169,6 +178,7 @@ export function toNodeOptions(
   const plugins = [
     ...data,
     ...discovery,
+    ...(dialect === 'alertmanager' ? [alertmanager()] : []),
     ...more,
     ...kubernetesPlugins(kubernetes),
     ...ownPlugins,

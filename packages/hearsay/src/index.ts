@@ -11,6 +11,7 @@ export type { JoinResult, Logger, Member, MemberStatus } from './node/api.ts'
 export type { EventStream } from './node/event-stream.ts'
 export type { JoinOptions } from './node/joiner.ts'
 export type { LeaveOptions, LeaveResult, UnconfirmedState } from './node/leave.ts'
+export type { Plugin } from './node/plugin.ts'
 export { coalesce } from './platform/coalesce.ts'
 export { createNode } from './platform/create-node.ts'
 export type { NodeOptions } from './platform/options.ts'
@@ -117,7 +118,3 @@ export type { AccrualDetector } from './membership/detection/phi/accrual-detecto
 export { AkkaPhiAccrual } from './membership/detection/phi/akka-phi-accrual.ts'
 export { CassandraPhiAccrual } from './membership/detection/phi/cassandra-phi-accrual.ts'
 export { PhiAccrual } from './membership/detection/phi/phi-accrual.ts'
-
-// Alertmanager
-export type { AlertNotification, Silence } from './features/alertmanager/alertmanager-api.ts'
-export type { Alertmanager } from './features/alertmanager/alertmanager.ts'

@@ -1,7 +1,7 @@
 /**
  * The raw protocol layers and the simulator, for `hearsay-lab`. **Unstable:** any release may change or remove them.
  */
-export { Bitset, Permutation } from 'hearsay-common'
+export { Bitset, Permutation, randomInt } from 'hearsay-common'
 export * from './sim/index.ts'
 export { coordinateCodec } from './codec/serf/coordinates.ts'
 export { simWire } from './codec/sim-wire.ts'

@@ -106,7 +106,16 @@ async function defineCluster(source: string): Promise<Step> {
     key: new Uint8Array(16).fill(1),
     ...(source.includes('node.partition') && { partition: { expected: names.length } }),
     ...(source.includes('node.alertmanager') && { dialect: 'alertmanager' as const }),
-    plugins: [clock(), endpointState(), gossipsub(), mailbox(), relay(), rumor(), ...(i === 0 ? [defineContext] : [])],
+    plugins: [
+      clock(),
+      endpointState(),
+      gossipsub(),
+      mailbox(),
+      relay(),
+      rumor(),
+      ...(i === 0 ? [defineContext] : []),
+      ...(source.includes('node.alertmanager') ? [plugins.alertmanager()] : []),
+    ],
   }))
   const [node, peer, , last] = nodes as [(typeof nodes)[0], (typeof nodes)[0], unknown, (typeof nodes)[0]]
   const settle = <T>(promise: Promise<T>): Promise<T> => net.settle(promise)

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Tunables } from '../../../packages/lab/src/sim/shrink.ts'
-import { checkTunables, sampleTunables, type TunableChoices } from './sample-tunables.ts'
+import { sampleTunables, type TunableChoices } from './sample-tunables.ts'
 
 const CHOICES: TunableChoices = { buffer: [1, 8], lag: [20], order: [{ probability: 1 }], isEager: [false] }
 
@@ -24,19 +24,5 @@ describe('tunables', () => {
     const without = sampled(CHOICES).map(({ lag: __, ...tunables }) => tunables)
     expect(sampled(fewer)).toEqual(without)
     expect(new Set(sampled(CHOICES).map((tunables) => JSON.stringify(tunables))).size).toBeGreaterThan(20)
-  })
-
-  it('are validated against the known names and values', () => {
-    for (const tunables of sampled(CHOICES, 50))
-      expect(checkTunables(JSON.parse(JSON.stringify(tunables)), CHOICES)).toEqual(tunables)
-    const invalid: [string, unknown][] = [
-      ['tunables', undefined],
-      ['tunables', []],
-      ['tunables.color', { color: 'red' }],
-      ['tunables.toString', { toString: 1 }],
-      ['tunables.buffer', { buffer: 2 }],
-      ['tunables.order', { order: { probability: 0.5 } }],
-    ]
-    for (const [field, tunables] of invalid) expect(() => checkTunables(tunables, CHOICES), field).toThrow(`${field}: `)
   })
 })

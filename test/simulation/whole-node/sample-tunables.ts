@@ -1,4 +1,4 @@
-import { formatValue, namedSeed, object, randomFloat, randomInt, Rng } from 'hearsay-common'
+import { namedSeed, randomFloat, randomInt, Rng } from 'hearsay-common'
 import type { Json } from '../../../packages/lab/src/sim/replay-file.ts'
 import type { Tunables } from '../../../packages/lab/src/sim/shrink.ts'
 
@@ -23,22 +23,4 @@ export function sampleTunables(seed: number, choices: TunableChoices, share: num
     return roll < share && value !== undefined ? [[name, value]] : []
   })
   return Object.fromEntries(override)
-}
-
-/**
- * Validates untrusted overrides against the allowed choices.
- *
- * @throws {RangeError} With the name of the invalid setting.
- * @example
- * const tunables = checkTunables(JSON.parse('{ "receiveBuffer": 8 }'), { receiveBuffer: [1, 8] })
- */
-export function checkTunables(value: unknown, choices: TunableChoices, field = 'tunables'): Tunables {
-  const tunables = object(value, field) as Tunables
-  for (const [name, override] of Object.entries(tunables)) {
-    const values = Object.hasOwn(choices, name) ? choices[name] : undefined
-    if (values === undefined) throw new RangeError(`${field}.${name}: unknown tunable`)
-    if (values.some((known) => JSON.stringify(known) === JSON.stringify(override))) continue
-    throw new RangeError(`${field}.${name}: ${formatValue(override)} is not one of ${formatValue(values)}`)
-  }
-  return tunables
 }

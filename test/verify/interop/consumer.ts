@@ -30,7 +30,9 @@ import { cache, catalog, crdt, payloads, ring, singleton, store } from 'hearsay/
 import { mailbox, rumor } from 'hearsay-extras'
 
 export const starting = createNode({ plugins: [cache(), catalog(), crdt(), payloads(), ring(), singleton(), store(), mailbox(), rumor()] })
-export const handles = starting.then((node) => [node.topic('a'), node.ring('b'), node.cache('c'), node.store('d')] as const)
+export const handles = starting.then((node) => [node.topic('a'), node.ring('b'), node.cache('c'), node.store('d'), node.events(), node.stats()] as const)
+export const plain = createNode()
+export const virtual = virtualNetwork({ plugins: [store()] }).createNode({ plugins: [ring()] })
 
 export async function members(): Promise<readonly Member[]> {
   const nodes = [await createNode({ name: 'a' }), await virtualNetwork().createNode()]
@@ -135,7 +137,17 @@ async function checkBundles(project: Project, report: Report): Promise<void> {
 
 async function checkTypes(project: Project, programs: Readonly<Record<string, string>>): Promise<void> {
   for (const [name, text] of Object.entries(programs)) project.write(name, text)
-  const flags = ['--noEmit', '--strict', '--skipLibCheck', 'false', '--target', 'es2022', '--types', 'node']
+  const flags = [
+    '--noEmit',
+    '--declaration',
+    '--strict',
+    '--skipLibCheck',
+    'false',
+    '--target',
+    'es2022',
+    '--types',
+    'node',
+  ]
   await project.run('tsc', ...flags, '--module', 'nodenext', ...Object.keys(programs))
   await project.run('tsc', ...flags, '--module', 'esnext', '--moduleResolution', 'bundler', 'types.mts')
 }

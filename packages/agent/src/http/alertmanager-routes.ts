@@ -1,5 +1,7 @@
 import type { FastifyInstance } from 'fastify'
-import { type Alertmanager, type AlertNotification, HearsayError, type HearsayNode, type Silence } from 'hearsay'
+import { HearsayError } from 'hearsay'
+import type { Alertmanager, AlertNotification, Silence } from 'hearsay/plugins'
+import type { AgentNode } from '../options.ts'
 import { SCHEMA, type Versioned } from './responses.ts'
 
 /** `GET alertmanager/silences`. */
@@ -13,7 +15,7 @@ export interface AlertsResponse extends Versioned {
 }
 
 /** Adds the routes for the silences and notification log replicated from Alertmanager. */
-export function addAlertmanagerRoutes(http: FastifyInstance, node: HearsayNode): void {
+export function addAlertmanagerRoutes(http: FastifyInstance, node: AgentNode): void {
   http.get(
     '/v1/hearsay/alertmanager/silences',
     (): SilencesResponse => ({ schema: SCHEMA, silences: requireAlertmanager(node).silences() }),
@@ -24,7 +26,7 @@ export function addAlertmanagerRoutes(http: FastifyInstance, node: HearsayNode):
   )
 }
 
-function requireAlertmanager({ alertmanager }: HearsayNode): Alertmanager {
+function requireAlertmanager({ alertmanager }: AgentNode): Alertmanager {
   if (alertmanager !== undefined) return alertmanager
   throw new HearsayError(
     'ERR_UNSUPPORTED',

@@ -159,8 +159,8 @@ export interface BaseNodeOptions {
   readonly storm?: boolean | Overrides<StormOptions> | undefined
   /**
    * The protocol to run on top of memberlist. `'serf'` (default) adds tags, user events and queries. `'memberlist'` is
-   * plain membership. `'alertmanager'` replicates the silences and notification log of an Alertmanager cluster; see
-   * `node.alertmanager`.
+   * plain membership. `'alertmanager'` joins an Alertmanager cluster, whose silences the `alertmanager()` plugin
+   * replicates.
    */
   readonly dialect?: Dialect | undefined
   /**

@@ -18,7 +18,7 @@ import {
   Stock,
   TopK,
 } from '../index.ts'
-import { cache, catalog, embeddedStore, federation, ring, singleton } from './index.ts'
+import { alertmanager, cache, catalog, embeddedStore, federation, ring, singleton } from './index.ts'
 import { dataNetwork } from '../../../../test/support/data-node.ts'
 
 /** A valid value of a parameter, and values that must be rejected. */
@@ -164,7 +164,7 @@ map.at('entry', Flag).enable()
 gauge.set(1)
 b.handle('echo', (payload) => payload)
 await net.until(() => gauge.latest !== undefined, 60_000, 1000)
-const { alertmanager } = await net.createNode({ dialect: 'alertmanager' })
+const silences = (await net.createNode({ dialect: 'alertmanager', plugins: [alertmanager()] })).alertmanager
 const [clockNode] = await net.createCluster(2, (i) => ({ name: `clock-${i}`, plugins: [clock()] as const }))
 const CLOCK_WAIT = options({ signal: SIGNAL, timeoutMs: number(1000, 0, 2 ** 31) })
 const cacheNode = await net.createNode({ plugins: [cache()] })
@@ -601,7 +601,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
   ],
   [
     'alertmanager',
-    alertmanager as object,
+    silences,
     {
       share: [
         {

@@ -1,7 +1,6 @@
 import { HearsayError, type Overrides, type Rules } from 'hearsay-common'
 import { accrual, type AccrualPluginOptions } from '../features/accrual/index.ts'
 import { aggregate, type AggregationSettings } from '../features/aggregate/index.ts'
-import { alertmanager } from '../features/alertmanager/index.ts'
 import { diagnostics } from '../features/diagnostics/index.ts'
 import { evidence } from '../features/evidence/index.ts'
 import { keys, type KeysOptions } from '../features/keys/index.ts'
@@ -54,7 +53,6 @@ export type DefaultPlugin = ReturnType<
   | typeof keys
   | typeof accrual
   | typeof diagnostics
-  | typeof alertmanager
   | typeof partition
   | typeof topics
   | typeof aggregate
@@ -72,7 +70,6 @@ export function defaultPlugins(options: DefaultPluginOptions & BaseNodeOptions):
     snapshot(options),
     accrual(options.accrual),
     diagnostics(),
-    alertmanager(),
     partition(options.partition),
     topics(broadcasts),
     aggregate(options.aggregation),

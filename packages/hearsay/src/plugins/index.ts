@@ -60,6 +60,15 @@ export type {
 } from '../features/strong-store/api.ts'
 export { embeddedStore, type EmbeddedStoreApi } from '../features/strong-store/embedded.ts'
 
+// Alertmanager
+export {
+  alertmanager,
+  type Alertmanager,
+  type AlertmanagerApi,
+  type AlertNotification,
+  type Silence,
+} from '../features/alertmanager/index.ts'
+
 // Others
 export { crdt, type CrdtApi } from '../features/crdt/index.ts'
 export { crossValidation } from '../features/cross-validation/index.ts'

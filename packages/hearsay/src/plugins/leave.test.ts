@@ -1,5 +1,6 @@
 import { gossipsub, relay, rumor } from 'hearsay-extras'
 import { describe, expect, it } from 'vitest'
+import { alertmanager } from '../features/alertmanager/index.ts'
 import type { LeaveResult } from '../index.ts'
 import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'
 
@@ -190,12 +191,13 @@ describe('leave() with best-effort plugins', () => {
 
   it('spreads the Alertmanager state of a short job', async () => {
     const net = dataNetwork({ latency: 20 })
-    const nodes = await net.createCluster(3, (i) => ({ name: `n${i}`, dialect: 'alertmanager' }))
-    const job = await net.createNode({ join: 'n0', dialect: 'alertmanager' })
-    job.alertmanager?.share({ key: 'other', data: Uint8Array.of(1) })
+    const options = { dialect: 'alertmanager', plugins: [alertmanager()] } as const
+    const nodes = await net.createCluster(3, (i) => ({ name: `n${i}`, ...options }))
+    const job = await net.createNode({ join: 'n0', ...options })
+    job.alertmanager.share({ key: 'other', data: Uint8Array.of(1) })
     expect(summary(await net.settle(job.leave()))).toEqual([])
     await net.advance(2000)
-    expect(nodes.map(({ alertmanager }) => alertmanager?.state().length)).toEqual([1, 1, 1])
+    expect(nodes.map((node) => node.alertmanager.state().length)).toEqual([1, 1, 1])
   })
 })
 

@@ -34,34 +34,33 @@ export interface PortableNodeOptions<P extends readonly AnyPlugin[] = readonly A
  * node.on('join', (member) => console.log(`${member.name} joined`))
  * await node.ready()
  */
-export type HearsayNode<P extends readonly AnyPlugin[] = []> = P extends readonly []
-  ? NodeWith<DefaultPlugin>
-  : NodeWith<DefaultPlugin | P[number]> & NodeWith<DefaultPlugin>
+export type HearsayNode<P extends readonly AnyPlugin[] = []> = NodeWith<P> & NodeWith<[]>
 
 /** The events that a node with the default plugins emits, with their listener arguments. */
 export type NodeEvents = ListenersOf<DefaultPlugin>
-/** An item of `node.events()` on a node with the default plugins. */
-export type NodeEvent = ItemOf<DefaultPlugin>
-/** The result of `node.stats()` on a node with the default plugins. */
-export type NodeStats = BaseNodeStats & Intersection<StatsOf<DefaultPlugin>>
+/** An item of `node.events()` on a node with the plugins `P`. */
+export type NodeEvent<P extends readonly AnyPlugin[] = []> = BaseNodeEvent | (EventOf<All<P>> & { readonly at: number })
+/** The result of `node.stats()` on a node with the plugins `P`. */
+export type NodeStats<P extends readonly AnyPlugin[] = []> = BaseNodeStats & Intersection<StatsOf<All<P>>>
 
 /** The first three parts override members of `BaseNode`, because TypeScript tries overloads in order. */
-type NodeWith<P> = EventEmitter<ListenersOf<P>> &
+type NodeWith<P extends readonly AnyPlugin[], Each = All<P>> = EventEmitter<ListenersOf<Each>> &
   Pick<Observable<P>, 'events' | 'stats'> &
-  Intersection<ApiOf<P>> &
+  Intersection<ApiOf<Each>> &
   BaseNode
 
-interface Observable<P> {
+/** Returns exported aliases, which are not conditional types, so that an application's declarations can name them. */
+interface Observable<P extends readonly AnyPlugin[]> {
   /** See {@link BaseNode.events}. */
-  events(options?: EventStreamOptions<ItemOf<P>>): EventStream<ItemOf<P>>
+  events(options?: EventStreamOptions<NodeEvent<P>>): EventStream<NodeEvent<P>>
   /** See {@link BaseNode.stats}. */
-  stats(): BaseNodeStats & Intersection<StatsOf<P>>
+  stats(): NodeStats<P>
 }
 
+type All<P extends readonly AnyPlugin[]> = DefaultPlugin | P[number]
 type ApiOf<P> = P extends { readonly isInternal: true } ? never : P extends AnyPlugin ? ReturnType<P['setup']> : never
 type EventOf<P> = P extends Plugin<object, infer E, infer _> ? (PluginEvent extends E ? never : E) : never
 type StatsOf<P> = P extends Plugin<object, infer _, infer Stats> ? Stats : never
-type ItemOf<P> = BaseNodeEvent | (EventOf<P> & { readonly at: number })
 type ListenersOf<P> = {
   [T in keyof BaseNodeEvents | EventOf<P>['type']]: T extends keyof BaseNodeEvents
     ? BaseNodeEvents[T]

@@ -6,7 +6,7 @@ export { type EventListener, Simulation } from './engine/simulation.ts'
 export { applySchedule, type ApplyOptions } from './faults/apply-schedule.ts'
 export { checkSchedule } from './faults/check-schedule.ts'
 export type * from './faults/fault.ts'
-export { churnFromTrace, type ChurnOptions, poissonChurn, type Session } from './faults/churn.ts'
+export { type ChurnOptions, poissonChurn } from './faults/churn.ts'
 export {
   BASIC_FAULTS,
   RANDOM_FAULTS,
@@ -27,7 +27,5 @@ export {
   ringRule,
   type RuleVerdict,
 } from './network/rule.ts'
-export { compareRuns, type Comparison, type Difference, type SimulationFactory } from './replay/compare-runs.ts'
-export { failureShare, fork, type ForkOptions, type Moment, runTo, type Share, failureRate } from './replay/fork.ts'
 export type { TraceMode } from './trace/recorder.ts'
 export { type TraceEntry, type TraceKind } from './trace/trace-entry.ts'

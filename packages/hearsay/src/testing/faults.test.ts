@@ -382,3 +382,14 @@ describe('fault schedules in the virtual cluster', () => {
     ])
   })
 })
+
+describe('a fault schedule', () => {
+  it('is validated before any fault is scheduled', async () => {
+    const net = dataNetwork()
+    const node = await net.createNode()
+    const crash = { kind: 'crash', at: 10, nodes: [0] } as const
+    expect(() => net.applyFaults([crash, { ...crash, kind: 'crush' as 'crash' }])).toThrow('unknown fault "crush"')
+    await net.advance(100)
+    expect(net.nodes).toEqual([node])
+  })
+})

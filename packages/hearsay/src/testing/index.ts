@@ -1,6 +1,7 @@
 /** Runs a cluster of real nodes in virtual time, for testing your own code. */
 export { type DiskMount, MemoryDisk } from './memory-disk.ts'
 export {
+  type ExtendedNode,
   type ReplaceOptions,
   type VirtualMachineOptions,
   VirtualNetwork,

@@ -7,6 +7,7 @@ import { type NodePlan, startNode } from '../node/start-node.ts'
 import { type HearsayNode, planNode, type PortableNodeOptions } from '../plugins/plan-node.ts'
 import {
   applySchedule,
+  checkSchedule,
   between,
   type Counters,
   type Fault,
@@ -77,7 +78,10 @@ type Extended<Base, P extends readonly AnyPlugin[]> = HearsayNode extends Base
   ? HearsayNode<P>
   : P extends readonly []
     ? Base
-    : HearsayNode<P> & Base
+    : ExtendedNode<Base, P>
+
+/** A node that has the plugins `P` in addition to those of `Base`. */
+export type ExtendedNode<Base, P extends readonly AnyPlugin[]> = HearsayNode<P> & Base
 
 /** Options for {@link VirtualNetwork.replace}. */
 export type ReplaceOptions = VirtualNodeOptions<readonly AnyPlugin[]> & {
@@ -673,6 +677,7 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
    * {@link restart}; use {@link onNode} to get the new node. A trigger's `events` are the node's event types.
    *
    * @param onBegin - Called each time a fault starts, with `at` set to the actual start time.
+   * @throws {RangeError} If a fault is invalid. None is scheduled then.
    * @example
    * net.applyFaults([{ kind: 'crash', at: net.now + 1000, durationMs: 5000, nodes: [1] }])
    * await net.advance(60_000)
@@ -687,7 +692,7 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
       })
       return process.host.layer
     }
-    applySchedule(this.#sim, schedule, { restart, onBegin })
+    applySchedule(this.#sim, checkSchedule(schedule), { restart, onBegin })
   }
 
   /** Starts a node on a machine, or on a new one. Invalid options change nothing. */

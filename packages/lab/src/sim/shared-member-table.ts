@@ -1,7 +1,8 @@
-import { type MemberView, type PeerId, randomInt } from 'hearsay/core'
+import type { MemberView, PeerId } from 'hearsay/core'
 import {
   Bitset,
   Permutation,
+  randomInt,
   changedViews,
   type Dead,
   type Members,

@@ -5,8 +5,7 @@ import { checkSchedule } from '../../../hearsay/src/sim/faults/check-schedule.ts
 import { ddmin, type MinimizedList } from './ddmin.ts'
 import type { Fault, FaultSchedule } from '../../../hearsay/src/sim/faults/fault.ts'
 import { RANDOM_FAULTS, randomSchedule } from '../../../hearsay/src/sim/faults/random-schedule.ts'
-import { shrink, type ShrinkCase, type ShrinkOptions, type ShrinkRun } from './shrink.ts'
-import { withoutNodesFrom } from './simplify-fault.ts'
+import { shrink, type ShrinkCase, type ShrinkOptions, type ShrinkRun, withoutNodesFrom } from './shrink.ts'
 
 const BUG = 'always/calm'
 

@@ -45,14 +45,14 @@ export class SimulatedNetwork extends NetworkClock implements StudyNetwork {
   }
 
   createNode<const P extends readonly AnyPlugin[] = []>(options: StudyNodeOptions<P> = {}): Promise<HearsayNode<P>> {
-    return this.virtual.createNode(options) as Promise<HearsayNode<P>>
+    return this.virtual.createNode(options)
   }
 
   createCluster<const P extends readonly AnyPlugin[] = []>(
     size: number,
     options: (index: number) => StudyNodeOptions<P> = () => ({}),
   ): Promise<HearsayNode<P>[]> {
-    return this.virtual.createCluster(size, options) as Promise<HearsayNode<P>[]>
+    return this.virtual.createCluster(size, options)
   }
 
   crash(node: BaseNode): void {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { silenceData, type TestSilence } from '../../../../../test/support/silence-part.ts'
-import type { Alertmanager } from './alertmanager.ts'
+import { alertmanager, type Alertmanager } from './index.ts'
 import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 interface Member {
@@ -9,13 +9,9 @@ interface Member {
 }
 
 async function join(net: DataNetwork, name: string, ...seeds: string[]): Promise<Member> {
-  const node = await net.createNode({ name, dialect: 'alertmanager', join: seeds })
+  const node = await net.createNode({ name, dialect: 'alertmanager', plugins: [alertmanager()], join: seeds })
   await net.settle(node.ready())
-  return { node, state: node.alertmanager ?? fail('the node does not use the alertmanager dialect') }
-}
-
-function fail(reason: string): never {
-  throw new Error(reason)
+  return { node, state: node.alertmanager }
 }
 
 function put({ state }: Member, ...silences: TestSilence[]): boolean {
@@ -110,6 +106,9 @@ describe('Alertmanager', () => {
       /invalid state for key "sil": field of 9 bytes/,
     )
     expect(() => state.share({ key: 'x', data: new Uint8Array(5_000_000) })).toThrow(/the limit is 4194304/)
-    expect((await net.createNode({ name: 'bare', dialect: 'memberlist' })).alertmanager).toBeUndefined()
+  })
+
+  it('needs its dialect', async () => {
+    await expect(dataNetwork().createNode({ plugins: [alertmanager()] })).rejects.toThrow("dialect: 'alertmanager'")
   })
 })

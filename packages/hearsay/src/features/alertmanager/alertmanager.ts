@@ -19,16 +19,14 @@ const LINGER_ROUNDS = 5
  * `node.alertmanager`.
  *
  * @example
- * const node = await createNode({ dialect: 'alertmanager', bind: '127.0.0.1:9095', join: '127.0.0.1:9094' })
- * await node.ready()
- * console.log(node.alertmanager?.silences())
+ * console.log(node.alertmanager.silences())
  */
 export class Alertmanager {
   readonly #context: PluginContext
   readonly #state: AlertmanagerState
   readonly #drain: BestEffortDrain
 
-  /** @internal Use `createNode({ dialect: 'alertmanager' })`. */
+  /** @internal Use the `alertmanager()` plugin. */
   constructor(context: PluginContext) {
     const { host, membership } = context
     const mounted = context.mountLocal<AlertmanagerState, StateRejectedEvent>(
@@ -52,7 +50,7 @@ export class Alertmanager {
    * Returns the cluster's silences, most recently updated first.
    *
    * @example
-   * const active = node.alertmanager?.silences().filter(({ status }) => status === 'active')
+   * const active = node.alertmanager.silences().filter(({ status }) => status === 'active')
    */
   silences(): readonly Silence[] {
     const now = this.#context.host.wallClock()
@@ -64,7 +62,7 @@ export class Alertmanager {
    * Returns the notification log: the latest notification for each alert group and receiver, newest first.
    *
    * @example
-   * const latest = node.alertmanager?.notifications()[0]
+   * const latest = node.alertmanager.notifications()[0]
    */
   notifications(): readonly AlertNotification[] {
     const notifications = this.#state.entries(PART_KEYS.notifications).map(({ wire }): AlertNotification => {
@@ -78,7 +76,7 @@ export class Alertmanager {
    * Returns the full cluster state in its wire format. Use it as a backup, and restore it with {@link share}.
    *
    * @example
-   * for (const { key, data } of node.alertmanager?.state() ?? []) await writeFile(`backup.${key}`, data)
+   * for (const { key, data } of node.alertmanager.state()) await writeFile(`backup.${key}`, data)
    */
   state(): readonly StateData[] {
     return this.#state
@@ -94,7 +92,7 @@ export class Alertmanager {
    * @throws {HearsayError} `ERR_BAD_OPTION` if the data cannot be parsed; `ERR_TOO_LARGE` if it exceeds 4 MiB;
    *   `ERR_CLOSED` if the node is leaving or closed.
    * @example
-   * node.alertmanager?.share({ key: 'sil', data: await readFile('backup.sil') })
+   * node.alertmanager.share({ key: 'sil', data: await readFile('backup.sil') })
    */
   share(state: StateData): boolean {
     const { key, data } = { ...state }

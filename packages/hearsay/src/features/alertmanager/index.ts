@@ -1,3 +1,4 @@
+import { badOption } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
 import { Alertmanager } from './alertmanager.ts'
 
@@ -8,18 +9,25 @@ export { decodeTransportFrame, encodeTransportFrame, FRAME_HEADER_BYTES } from '
 
 /** What {@link alertmanager} adds to a node. */
 export interface AlertmanagerApi {
-  /** The cluster's Alertmanager silences and notification log. Undefined unless the dialect is `alertmanager`. */
-  readonly alertmanager: Alertmanager | undefined
+  /** The cluster's Alertmanager silences and notification log. */
+  readonly alertmanager: Alertmanager
 }
 
 /**
- * The default plugin that replicates the state of an Alertmanager cluster. It does nothing in other dialects.
+ * Replicates the silences and the notification log of an Alertmanager cluster: `node.alertmanager`. Creating the node
+ * fails with `ERR_BAD_OPTION` unless its dialect is `alertmanager`.
+ *
+ * @example
+ * const node = await createNode({ dialect: 'alertmanager', plugins: [alertmanager()], bind: '127.0.0.1:9095' })
+ * console.log(node.alertmanager.silences())
  */
 export function alertmanager(): Plugin<AlertmanagerApi> {
   return {
     name: 'alertmanager',
-    setup: (context) => ({
-      alertmanager: context.settings.dialect === 'alertmanager' ? new Alertmanager(context) : undefined,
-    }),
+    setup(context) {
+      if (context.settings.dialect !== 'alertmanager')
+        throw badOption("the alertmanager plugin needs the option dialect: 'alertmanager'")
+      return { alertmanager: new Alertmanager(context) }
+    },
   }
 }

@@ -1,4 +1,4 @@
-import { badOption, encodeUtf8, HearsayError, type Rules, SIGNAL } from 'hearsay-common'
+import { badOption, encodeUtf8, HearsayError, type Rules, WAIT_RULES } from 'hearsay-common'
 import type { HostCrypto } from '../../host/host.ts'
 import { signAsOperator } from '../../node/identity.ts'
 import type { PluginContext } from '../../node/plugin.ts'
@@ -16,7 +16,7 @@ export const GRANT_MS = 600_000
 export const FINGERPRINT: RegExp = /^[\da-f]{8}$/
 /** The rules for {@link KeyChangeOptions}. */
 export const CHANGE_OPTION_RULES: Rules<KeyChangeOptions> = {
-  signal: SIGNAL,
+  ...WAIT_RULES,
   operatorKey: 'string',
   authorization: 'string',
 }

@@ -3,7 +3,12 @@ import type { KeyInput } from '../../transport/keyring.ts'
 /** Options for cluster-wide key operations. */
 export interface KeyOptions {
   /** Aborts the operation. Changes that members have already applied are not rolled back. */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
+  /**
+   * How long each step waits for a member, over all attempts, in milliseconds. A member that does not respond in time
+   * is reported like one that refuses. Default: three times the timeout of a query.
+   */
+  readonly timeoutMs?: number | undefined
 }
 
 /** Options for changing the keys. Strict mode requires `operatorKey` or `authorization`; other modes reject both. */

@@ -4,6 +4,7 @@ import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { QueryEngine, QueryOptions } from '../serf/index.ts'
+import type { KeyOptions } from './key-api.ts'
 import { KEY_QUERIES, type KeyOperation } from './key-query-handlers.ts'
 
 /** Queries can be lost. Retrying is safe because all key operations are idempotent. */
@@ -20,6 +21,11 @@ export interface KeyQueryOptions extends Pick<QueryOptions, 'nodes' | 'timeoutMs
   readonly tries?: number
   /** In strict mode: the operator's signatures. */
   readonly authorization?: string | undefined
+}
+
+/** Returns the options for the queries of an operation, whose attempts share its timeout. */
+export function queryOptions({ signal, timeoutMs }: KeyOptions): KeyQueryOptions {
+  return { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs: Math.ceil(timeoutMs / TRIES) }) }
 }
 
 /** Responses by member name. The value is `undefined` for a live member that did not respond. */

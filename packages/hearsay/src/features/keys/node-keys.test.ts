@@ -82,6 +82,15 @@ describe('node.keys', () => {
     expect(errors['full']).toMatch(/already has 12 keys/)
   })
 
+  it('waits for a member no longer than timeoutMs', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await startCluster(net, 3)) as [HearsayNode, HearsayNode]
+    net.pause(b)
+    const startedAt = net.now
+    expect((await net.settle(a.keys.list({ timeoutMs: 900 }))).errors).toEqual({ n1: 'did not respond' })
+    expect(net.now - startedAt).toBeLessThan(1000)
+  })
+
   it("answers key queries with Serf's error messages if encryption is disabled", async () => {
     const net = virtualNetwork()
     const sender = { name: 'sender', setup: (context: PluginContext) => ({ engine: context.use(queryEngine()) }) }

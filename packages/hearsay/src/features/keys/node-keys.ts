@@ -1,4 +1,4 @@
-import { checkOptions, HearsayError, numbers, SIGNAL } from 'hearsay-common'
+import { checkOptions, HearsayError, numbers, WAIT_RULES } from 'hearsay-common'
 import type { KeyResponse } from '../../codec/index.ts'
 import { instanceIn } from '../../node/metadata.ts'
 import type { PluginContext } from '../../node/plugin.ts'
@@ -16,7 +16,13 @@ import type {
   RotationStep,
 } from './key-api.ts'
 import { KeyDeprecation } from './key-deprecation.ts'
-import { type KeyResponses, type KeySender, KeyQueryClient } from './key-query-client.ts'
+import {
+  KeyQueryClient,
+  type KeyQueryOptions,
+  type KeyResponses,
+  type KeySender,
+  queryOptions,
+} from './key-query-client.ts'
 import type { KeyringManager } from './keyring-manager.ts'
 import { errorsByMember, rotate } from './rotate.ts'
 
@@ -109,10 +115,10 @@ export class NodeKeys {
    * const { keys, primaryKeys } = await node.keys.list()
    */
   async list(options: ListKeysOptions = {}): Promise<KeyReport> {
-    checkOptions(options, { reveal: 'boolean', signal: SIGNAL })
-    const { reveal = false, signal } = options
+    checkOptions(options, { reveal: 'boolean', ...WAIT_RULES })
+    const { reveal = false } = options
     this.#assertEncrypted()
-    return toReport(this.#context, await this.#client.send('list', undefined, signalOption(signal)), reveal)
+    return toReport(this.#context, await this.#client.send('list', undefined, queryOptions(options)), reveal)
   }
 
   /**
@@ -138,7 +144,7 @@ export class NodeKeys {
    */
   async use(key: KeyInput, options: KeyChangeOptions = {}): Promise<KeyReport> {
     const request = this.#request('use', key, options)
-    const { bytes, text, responses } = await this.#find(key, request.signal)
+    const { bytes, text, responses } = await this.#find(key, options)
     const missing = memberNames(
       responses,
       ({ isSuccess, message, keys }) => isSuccess && message === '' && !keys.includes(text),
@@ -161,7 +167,7 @@ export class NodeKeys {
    */
   async remove(key: KeyInput, options: KeyChangeOptions = {}): Promise<KeyReport> {
     const request = this.#request('remove', key, options)
-    const { bytes, text, responses } = await this.#find(key, request.signal)
+    const { bytes, text, responses } = await this.#find(key, options)
     const users = memberNames(responses, ({ primaryKey }) => primaryKey === text)
     if (users.length === 0) return toReport(this.#context, await this.#client.send('remove', bytes, request))
     const advice = 'switch to another key first, or those members would be disconnected'
@@ -198,21 +204,21 @@ export class NodeKeys {
   }
 
   /** Validates the options of a change, and returns those of its requests. */
-  #request(operation: 'install' | 'use' | 'remove', key: KeyInput, options: KeyChangeOptions): KeyChangeOptions {
+  #request(operation: 'install' | 'use' | 'remove', key: KeyInput, options: KeyChangeOptions): KeyQueryOptions {
     checkOptions(options, CHANGE_OPTION_RULES)
     this.#assertEncrypted()
-    return { ...signalOption(options.signal), authorization: authorize(this.#context, operation, key, options) }
+    return { ...queryOptions(options), authorization: authorize(this.#context, operation, key, options) }
   }
 
   /** Lists the keys of all members and resolves a key or fingerprint against them. */
   async #find(
     key: KeyInput,
-    signal: AbortSignal | undefined,
+    options: KeyOptions,
   ): Promise<{ readonly bytes: Uint8Array; readonly text: string; readonly responses: KeyResponses }> {
     const { keyring } = this.#assertEncrypted()
     const isFingerprint = typeof key === 'string' && FINGERPRINT.test(key)
     const parsed = isFingerprint ? undefined : parseKey(key)
-    const responses = await this.#client.send('list', undefined, signalOption(signal))
+    const responses = await this.#client.send('list', undefined, queryOptions(options))
     const remoteKeys = [...responses.values()].flatMap((response) => response?.keys ?? []).map(decodeListedKey)
     const bytes = parsed ?? [...keyring.keys, ...remoteKeys].find((known) => fingerprint(known) === key)
     if (bytes !== undefined && (parsed === undefined || hasKey([...keyring.keys, ...remoteKeys], bytes))) {
@@ -227,10 +233,6 @@ export class NodeKeys {
     if (this.#keyringManager !== undefined) return this.#keyringManager
     throw new HearsayError('ERR_UNSUPPORTED', `node ${node.name} has no keys: its cluster is not encrypted`)
   }
-}
-
-function signalOption(signal: AbortSignal | undefined): KeyOptions {
-  return signal === undefined ? {} : { signal }
 }
 
 function memberNames(responses: KeyResponses, predicate: (response: KeyResponse) => boolean): string[] {

@@ -4,7 +4,7 @@ import { fingerprint, parseKey } from '../../transport/keyring.ts'
 import { authorize, DEFAULT_KEEP_MS } from './authorization.ts'
 import type { RotateOptions, RotationStep } from './key-api.ts'
 import type { KeyDeprecation } from './key-deprecation.ts'
-import { type KeyResponses, responseError, isLive, type KeyQueryClient } from './key-query-client.ts'
+import { type KeyResponses, responseError, isLive, type KeyQueryClient, queryOptions } from './key-query-client.ts'
 import type { KeyringManager } from './keyring-manager.ts'
 
 const KEY_BYTES = 32
@@ -29,11 +29,11 @@ export async function* rotate(
   options: RotateOptions,
 ): AsyncGenerator<RotationStep, void, undefined> {
   const { context, client, keyringManager, deprecation } = deps
-  const { signal, key: keyInput, keepMs = DEFAULT_KEEP_MS } = options
+  const { key: keyInput, keepMs = DEFAULT_KEEP_MS } = options
   const [old] = keyringManager.keyring.keys as [Uint8Array]
   const key = parseKey(keyInput ?? context.host.crypto.randomBytes(KEY_BYTES))
   const authorization = authorize(context, 'rotate', key, options)
-  const request = { authorization, ...(signal && { signal }) }
+  const request = { authorization, ...queryOptions(options) }
   const installed = await client.send('install', key, request)
   await assertInstalled(deps, key, installed, authorization)
   yield { phase: 'installed', key: fingerprint(key), members: installed.size, awaited: [] }

@@ -1,10 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../core/env.ts'
 import { RecordingEnv } from '../../core/recording-env.ts'
-import { WeightedSampler } from '../../../../extras/src/rumor/protocol/weighted-sampler.ts'
 import { type Coordinate, origin } from './coordinate.ts'
 import { type CoordinateCodec, Coordinates } from './coordinates.ts'
-import { proximityWeights } from './proximity-weights.ts'
 
 /** A fake codec that encodes each coordinate as a one-byte index. */
 class FakeCodec implements CoordinateCodec {
@@ -76,24 +74,5 @@ describe('Coordinates', () => {
     expect(['self', 'silent', 'flat', 'lost', 'late', 'early', 'x'].map((node) => layer.of(node))).toEqual(
       Array.from({ length: 7 }, () => undefined),
     )
-  })
-})
-
-describe('proximityWeights', () => {
-  it('makes a sampler prefer near members, and reach unknown ones only through its floor', () => {
-    const rtts: Readonly<Record<string, number>> = { near: 10, far: 40, here: 0.01 }
-    const names = ['near', 'far', 'unknown']
-    const weightOf = proximityWeights({ rttMs: (_self, node) => rtts[node] }, 'self', (peer) => names[peer])
-    expect([0, 1, 2, 3].map((peer) => weightOf(peer as PeerId))).toEqual([0.1, 0.025, 0, 0])
-    const env = new RecordingEnv()
-    const source = { neighbors: [0, 1, 2] as PeerId[], sample: () => [] }
-    const sampler = new WeightedSampler(source, weightOf, () => env.random(), { floor: 0.3 })
-    const counts = [0, 0, 0]
-    for (let i = 0; i < 3000; i++) {
-      const [peer = 0] = sampler.sample(1)
-      counts[peer] = (counts[peer] as number) + 1
-    }
-    const expected = [0.7 * 0.8 + 0.1, 0.7 * 0.2 + 0.1, 0.1]
-    for (const [i, share] of expected.entries()) expect((counts[i] as number) / 3000).toBeCloseTo(share, 1)
   })
 })

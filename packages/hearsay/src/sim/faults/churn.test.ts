@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { churnFromTrace, type ChurnOptions, poissonChurn } from './churn.ts'
+import { type ChurnOptions, poissonChurn } from './churn.ts'
 
 const OPTIONS: ChurnOptions = { nodes: 20, meanUpMs: 60_000, meanDownMs: 10_000, durationMs: 10_000_000 }
 
@@ -37,28 +37,5 @@ describe('Poisson churn', () => {
       ['fromMs', -1],
     ])
       expect(() => poissonChurn(1, { ...OPTIONS, [field as string]: value })).toThrow(`${field}: `)
-  })
-})
-
-describe('churn from a trace', () => {
-  it('crashes nodes before, between and after their sessions', () => {
-    expect(
-      churnFromTrace([
-        { node: 1, joinMs: 500, leaveMs: 900 },
-        { node: 0, joinMs: 0, leaveMs: 300 },
-        { node: 0, joinMs: 700 },
-      ]),
-    ).toEqual([
-      { kind: 'crash', at: 0, durationMs: 500, nodes: [1] },
-      { kind: 'crash', at: 300, durationMs: 400, nodes: [0] },
-      { kind: 'crash', at: 900, nodes: [1] },
-    ])
-  })
-
-  it('rejects invalid and overlapping sessions', () => {
-    const first = { node: 0, joinMs: 10, leaveMs: 20 }
-    expect(() => churnFromTrace([first, { node: 0, joinMs: 15 }])).toThrow('overlap at 15 ms')
-    expect(() => churnFromTrace([first, { node: -1, joinMs: 15 }])).toThrow('sessions[1].node: ')
-    expect(() => churnFromTrace([{ node: 0, joinMs: 5, leaveMs: 4 }])).toThrow('sessions[0].leaveMs: ')
   })
 })

@@ -1,6 +1,6 @@
 import { EXIT, type Output, ProgressBar } from 'hearsay-agent/internal'
-import type { Comparison, Difference, TraceEntry } from 'hearsay/unstable'
-import { compareScenarioRuns } from '../../experiments/scenario/compare-runs.ts'
+import type { TraceEntry } from 'hearsay/unstable'
+import { compareScenarioRuns, type Comparison, type Difference } from '../../experiments/scenario/compare-runs.ts'
 import { ScenarioRun } from '../../experiments/scenario/scenario-run.ts'
 import type { Scenario } from '../../experiments/scenario/scenario.ts'
 

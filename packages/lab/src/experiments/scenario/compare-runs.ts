@@ -1,5 +1,24 @@
-import type { Comparison, Difference, TraceMode } from 'hearsay/unstable'
+import type { TraceEntry, TraceMode } from 'hearsay/unstable'
 import type { ScenarioRun } from './scenario-run.ts'
+
+/** The point at which two runs diverge. */
+export interface Difference {
+  /** The number of events that the runs have in common. */
+  readonly event: number
+  /** The trace entries of the first differing event, in the first run and in the second. */
+  readonly first: readonly TraceEntry[]
+  readonly second: readonly TraceEntry[]
+}
+
+/** The result of {@link compareScenarioRuns}. */
+export interface Comparison {
+  readonly isEqual: boolean
+  /** The trace hash of the first run. */
+  readonly traceHash: string
+  readonly events: number
+  /** Absent if the runs are equal, or if the divergence did not reproduce. */
+  readonly difference?: Difference
+}
 
 /**
  * Runs a scenario twice to detect nondeterminism. If the runs differ, two more advance in step until they diverge.

@@ -1,8 +1,7 @@
-import { deriveSeed } from 'hearsay-common'
-import { failureRate, type Moment, type Share } from 'hearsay/unstable'
+import { deriveSeed, wilsonInterval } from 'hearsay-common'
 import { ExperimentOptionError } from '../option-error.ts'
 import { runInSteps } from './run-in-steps.ts'
-import { ScenarioRun } from './scenario-run.ts'
+import { type Moment, ScenarioRun } from './scenario-run.ts'
 import type { Scenario } from './scenario.ts'
 
 /** Options of {@link forkScenario}. */
@@ -15,6 +14,16 @@ export interface ForkScenarioOptions {
   readonly signal: AbortSignal
   /** Receives the completed fraction, from 0 to 1. */
   readonly progress: (done: number) => void
+}
+
+/** An estimated failure probability. */
+export interface Share {
+  readonly failures: number
+  readonly tries: number
+  readonly share: number
+  /** The lower bound of the 95% confidence interval for `share`; `high` is the upper bound. */
+  readonly low: number
+  readonly high: number
 }
 
 /** How often the continuations violated each property. A run stops at its first violation. */
@@ -41,6 +50,10 @@ export async function forkScenario(scenario: Scenario, options: ForkScenarioOpti
   const byCount = [...counts].toSorted(([a, x], [b, y]) => y - x || (a < b ? -1 : 1))
   const shares = byCount.map(([fingerprint, count]) => [fingerprint, failureRate(count, options.forks)] as const)
   return { all: failureRate(failures, options.forks), byFingerprint: new Map(shares) }
+}
+
+function failureRate(failures: number, tries: number): Share {
+  return { failures, tries, share: failures / tries, ...wilsonInterval(failures, tries) }
 }
 
 /** Returns the fingerprint of the violated property, if any. */

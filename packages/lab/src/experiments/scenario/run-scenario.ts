@@ -1,6 +1,6 @@
-import type { Moment, TraceMode } from 'hearsay/unstable'
+import type { TraceMode } from 'hearsay/unstable'
 import { runInSteps } from './run-in-steps.ts'
-import { type ScenarioOutcome, ScenarioRun } from './scenario-run.ts'
+import { type Moment, type ScenarioOutcome, ScenarioRun } from './scenario-run.ts'
 import type { Scenario } from './scenario.ts'
 
 /** Options of {@link runScenario}. */

@@ -18,6 +18,9 @@ import type { Incident } from './property.ts'
 import type { Scenario } from './scenario.ts'
 import { type Deliveries, type EventSpread, Workload } from './workload.ts'
 
+/** A point in a run: a virtual time or an event count. */
+export type Moment = { readonly atMs: number } | { readonly event: number }
+
 /** A membership change that one node observed. */
 export interface ScenarioMemberEvent {
   readonly at: number
