@@ -158,7 +158,7 @@ groups:
           action: 'Run hearsay services --dc {{ $labels.datacenter }} for the reason. Check the other datacenter, the WAN port and the WAN key.'
 
       - alert: HearsayStrongStoreUnavailable
-        expr: count by (job) (hearsay_finding{code="ERR_STRONG_STORE"}) > 0
+        expr: count by (job) (hearsay_finding{code="ERR_STRONG_STORE"} == 1) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -166,7 +166,7 @@ groups:
           action: 'Run hearsay doctor for the reason. Restore the quorum of etcd, or start the agent with the embedded store.'
 
       - alert: HearsayDiskFailure
-        expr: hearsay_finding{code=~"ERR_DISK_FULL|ERR_FILE|ERR_SNAPSHOT"}
+        expr: hearsay_finding{code=~"ERR_DISK_FULL|ERR_FILE|ERR_SNAPSHOT"} == 1
         for: 5m
         labels: { severity: critical }
         annotations:

@@ -85,6 +85,7 @@ async function buildPackages(sources) {
   const code = await runChild(process.execPath, [at('node_modules/typescript/bin/tsc'), '-p', 'tsconfig.dist.json'])
   if (code !== 0) throw new Error('the type declarations could not be generated; see the errors above')
   const { esm, cjs } = await buildLibrary('hearsay', 'hearsay', [PROTOBUF_WIRE, HASHES], sources)
+  guardPeer(esm, cjs, { entry: 'prom-client', peer: 'prom-client', name: 'prometheus, registerMetrics' })
   guardPeer(esm, cjs, { entry: 'yjs', peer: 'yjs', name: 'YjsDocument' })
   guardPeer(esm, cjs, { entry: 'socket.io', peer: 'socket.io-adapter', name: 'createAdapter' })
   await buildLibrary('extras', 'hearsay-extras', [PROTOBUF_WIRE], sources)
@@ -147,7 +148,10 @@ try { await import('${peer}') } catch (cause) { ${fail} }
 export const { ${name} } = await import('./${entry}-adapter.js')\n`,
     [cjs]: `const { HearsayError } = require('./index.js')
 try { require('${peer}') } catch (cause) { ${fail} }
-exports.${name} = require('./${entry}-adapter.js').${name}\n`,
+${name
+  .split(', ')
+  .map((each) => `exports.${each} = require('./${entry}-adapter.js').${each}\n`)
+  .join('')}`,
   }
   for (const [folder, loader] of Object.entries(loaders)) {
     renameSync(join(folder, `${entry}.js`), join(folder, `${entry}-adapter.js`))

@@ -10,7 +10,7 @@ import {
   type ReplicatedStore,
 } from 'hearsay'
 import { checkOptions, TIMEOUT } from 'hearsay-common'
-import { DEFAULTS } from 'hearsay/admin'
+import { DEFAULTS, observeMetrics, type OpenTelemetryMeter } from 'hearsay/admin'
 import type { AnyPlugin } from 'hearsay/plugin-api'
 import type { StrongStore } from 'hearsay/plugins'
 import { checkAccess } from './access/agent-access.ts'
@@ -39,7 +39,6 @@ import { kvPeers } from './kv/kv-peers.ts'
 import { logEvents } from './log/log-events.ts'
 import { RecentLog } from './log/recent-log.ts'
 import { AgentMetrics } from './metrics/agent-metrics.ts'
-import type { OpenTelemetryMeter } from './metrics/open-telemetry.ts'
 import { type AgentNode, type AgentOptions, toNodeOptions, type Reconfigurable, type ReloadResult } from './options.ts'
 import { Readiness } from './readiness.ts'
 import { RecentWarnings } from './recent-warnings.ts'
@@ -292,7 +291,7 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
-   * Exports the gauges and counters of `GET /metrics` through OpenTelemetry. Histograms are not exported.
+   * Exports the metrics of `GET /metrics` through OpenTelemetry, under the same names, except for those of the process.
    *
    * @param meter - A meter from `@opentelemetry/api`.
    * @returns A function that stops the export.
@@ -301,7 +300,7 @@ export class Agent implements AsyncDisposable {
    * const exportTo = (meter: OpenTelemetryMeter) => agent.observe(meter)
    */
   observe(meter: OpenTelemetryMeter): () => void {
-    return this.#metrics.observe(meter)
+    return observeMetrics(meter, this.#metrics.all)
   }
 
   /**

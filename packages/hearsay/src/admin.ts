@@ -33,6 +33,8 @@ import { LmdbStorage } from './platform/storage/lmdb-storage.ts'
 import { STORM_DEFAULTS } from './transport/storm-api.ts'
 
 export type { DurationStats } from 'hearsay-common'
+export { type Metric, nodeMetrics } from './adapters/metrics/node-metrics.ts'
+export { observeMetrics, type OpenTelemetryMeter } from './adapters/opentelemetry/metrics.ts'
 export { catalogHooks } from './features/catalog/catalog.ts'
 export { decodeRecord, encodeRecord } from './features/catalog/entries.ts'
 export { withSerfHealth } from './features/catalog/listing.ts'

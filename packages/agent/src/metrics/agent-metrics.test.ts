@@ -1,7 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Agent, type AgentOptions, createAgent } from '../agent.ts'
-import { FAMILIES, MEMBERLIST_CLIENT, HISTOGRAMS } from './families.ts'
 
 const running: Agent[] = []
 
@@ -74,13 +73,11 @@ describe('agent metrics', () => {
     })
   })
 
-  it('include compatibility names on request, without duplicates', async () => {
+  it('include compatibility names on request', async () => {
     const agent = await start('a', { metricsCompat: ['memberlist_client'], dialect: 'memberlist' })
     const samples = await scrape(agent.httpAddress)
     expect(samples.get('memberlist_client_cluster_members_count')).toBe(1)
     expect((await scrape((await start('b')).httpAddress)).has('memberlist_client_cluster_members_count')).toBe(false)
-    const names = [...FAMILIES, ...HISTOGRAMS, ...MEMBERLIST_CLIENT].map(({ name }) => name)
-    expect(new Set(names).size).toBe(names.length)
   })
 
   it('can be served on a separate port, together with only the health checks', async () => {

@@ -1,15 +1,10 @@
-import { type HearsayNode } from 'hearsay'
-import type { CatalogApi, StoreApi } from 'hearsay/plugins'
+import type { HearsayNode } from 'hearsay'
+import { type Metric, nodeMetrics } from 'hearsay/admin'
+import type { Registry } from 'prom-client'
 import type { DnsStats } from '../dns/dns-server.ts'
 import type { AdjustableLogger } from '../log/log-level.ts'
-import { VERSION } from '../version.ts'
-import { Beacons } from './beacons.ts'
-import { FAMILIES, MEMBERLIST_CLIENT, HISTOGRAMS } from './families.ts'
-import type { Labels, MetricFamily, MetricsSnapshot } from './family.ts'
-import { observeFamilies, type OpenTelemetryMeter } from './open-telemetry.ts'
-import type { SnapshotRegistry } from './registry.ts'
+import { memberlistMetrics, ownMetrics } from './own-metrics.ts'
 import { RequestTimer } from './request-times.ts'
-import { StateChanges } from './state-changes.ts'
 
 /** Additional metric naming schemes that the agent can export. */
 export const COMPATIBLE_METRICS = ['memberlist_client'] as const
@@ -28,73 +23,52 @@ export class AgentMetrics {
   readonly requests: RequestTimer = new RequestTimer()
   httpsExpiresAt: () => number | undefined = () => undefined
   wan: HearsayNode | undefined
-  readonly #node: HearsayNode & CatalogApi & StoreApi
-  readonly #dns: DnsStats
-  readonly #compat: readonly CompatibleMetrics[]
-  readonly #logger: Partial<AdjustableLogger> | undefined
-  readonly #changes: StateChanges
-  readonly #beacons: Beacons
-  #registry: Promise<SnapshotRegistry> | undefined
+  readonly all: readonly Metric[]
+  #registry: Promise<Registry> | undefined
 
   constructor(
-    node: HearsayNode & CatalogApi & StoreApi,
+    node: HearsayNode,
     dns: DnsStats,
     compat: readonly CompatibleMetrics[] = [],
     logger?: Partial<AdjustableLogger>,
   ) {
-    this.#logger = logger
-    this.#node = node
-    this.#dns = dns
-    this.#compat = compat
-    this.#changes = new StateChanges(node)
-    this.#beacons = new Beacons(node)
+    this.all = [
+      ...nodeMetrics(node).map((metric) => this.#withWanPool(metric)),
+      ...ownMetrics({
+        dns,
+        requests: this.requests,
+        droppedLogLines: () => logger?.droppedLines?.() ?? 0,
+        httpsExpiresAt: () => this.httpsExpiresAt(),
+      }),
+      ...(compat.includes('memberlist_client') ? memberlistMetrics(node) : []),
+    ]
   }
 
   async read(): Promise<MetricsText> {
-    this.#registry ??= this.#createRegistry()
-    const registry = await this.#registry
-    this.#beacons.onScrape()
-    return { contentType: registry.contentType, text: await registry.render(this.#snapshot()) }
+    const registry = await (this.#registry ??= this.#createRegistry())
+    return { contentType: registry.contentType, text: await registry.metrics() }
   }
 
   /** Returns the current value of every gauge and counter. */
-  series(): (readonly [name: string, labels: Labels, value: number])[] {
-    const snapshot = this.#snapshot()
-    return this.#families.flatMap(({ name, read }) => read(snapshot).map((each) => [name, ...each] as const))
+  series(): (readonly [name: string, labels: Readonly<Record<string, string>>, value: number])[] {
+    return this.all.flatMap((metric) =>
+      metric.type === 'histogram' ? [] : metric.read().map((each) => [metric.name, ...each] as const),
+    )
   }
 
-  /** Exports gauges and counters through OpenTelemetry. @returns A function that stops the export. */
-  observe(meter: OpenTelemetryMeter): () => void {
-    return observeFamilies(meter, this.#families, () => this.#snapshot())
-  }
-
-  get #families(): readonly MetricFamily[] {
-    return this.#compat.includes('memberlist_client') ? [...FAMILIES, ...MEMBERLIST_CLIENT] : FAMILIES
-  }
-
-  async #createRegistry(): Promise<SnapshotRegistry> {
-    const { SnapshotRegistry } = await import('./registry.ts')
-    return new SnapshotRegistry(this.#families, HISTOGRAMS)
-  }
-
-  #snapshot(): MetricsSnapshot {
-    const node = this.#node
+  #withWanPool(metric: Metric): Metric {
+    if (metric.name !== 'hearsay_key_usage_ratio' || metric.type !== 'gauge') return metric
     return {
-      version: VERSION,
-      stats: node.stats(),
-      members: node.members(),
-      findings: node.findings(),
-      catalog: node.catalog.view,
-      stores: node.stores(),
-      partition: node.partition,
-      keys: node.keys.ring.length,
-      keyUsage: { lan: node.keys.usage, ...(this.wan && { wan: this.wan.keys.usage }) },
-      httpsExpiresAt: this.httpsExpiresAt(),
-      changes: this.#changes,
-      dns: this.#dns,
-      droppedLogLines: this.#logger?.droppedLines?.() ?? 0,
-      requests: this.requests.all,
-      propagation: this.#beacons.times.stats,
+      ...metric,
+      read: () => [...metric.read(), ...(this.wan ? [[{ pool: 'wan' }, this.wan.keys.usage] as const] : [])],
     }
+  }
+
+  async #createRegistry(): Promise<Registry> {
+    const [client, { registerMetrics }] = await Promise.all([import('prom-client'), import('hearsay/prom-client')])
+    const registry = new client.Registry()
+    client.collectDefaultMetrics({ register: registry })
+    registerMetrics(registry, this.all)
+    return registry
   }
 }

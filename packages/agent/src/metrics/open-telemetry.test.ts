@@ -1,8 +1,7 @@
 import { type MetricData, MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics'
+import { type Metric, observeMetrics } from 'hearsay/admin'
 import { expect, it } from 'vitest'
 import { createAgent } from '../agent.ts'
-import type { MetricFamily, MetricsSnapshot } from './family.ts'
-import { observeFamilies } from './open-telemetry.ts'
 
 class Reader extends MetricReader {
   protected onForceFlush(): Promise<void> {
@@ -26,10 +25,11 @@ it('exports gauges and counters to an OpenTelemetry meter', async () => {
   await using agent = await createAgent({ name: 'a', bind: '127.0.0.1:0', http: false })
   agent.observe(provider.getMeter('hearsay'))
   const metrics = await reader.metrics()
-  const alive = metrics.get('hearsay.members')?.dataPoints.find(({ attributes }) => attributes['state'] === 'alive')
+  const alive = metrics.get('hearsay_members')?.dataPoints.find(({ attributes }) => attributes['state'] === 'alive')
   expect(alive?.value).toBe(1)
-  expect(metrics.get('hearsay.sent_bytes')?.descriptor).toMatchObject({ unit: 'By', type: 'OBSERVABLE_COUNTER' })
-  expect(metrics.get('hearsay.eventloop_lag')?.descriptor).toMatchObject({ unit: 's', type: 'OBSERVABLE_GAUGE' })
+  expect(metrics.get('hearsay_sent_bytes_total')?.descriptor).toMatchObject({ type: 'OBSERVABLE_COUNTER' })
+  expect(metrics.get('hearsay_eventloop_lag_seconds')?.descriptor).toMatchObject({ type: 'OBSERVABLE_GAUGE' })
+  expect(metrics.has('hearsay_dns_truncated_total')).toBe(true)
   await provider.shutdown()
 })
 
@@ -37,8 +37,8 @@ it('stops reading metrics after the export is stopped', async () => {
   const reader = new Reader()
   const provider = new MeterProvider({ readers: [reader] })
   let reads = 0
-  const family: MetricFamily = { name: 'hearsay_x', help: '', type: 'gauge', read: () => [[{}, ++reads]] }
-  const stop = observeFamilies(provider.getMeter('hearsay'), [family], () => ({}) as MetricsSnapshot)
+  const metric: Metric = { name: 'hearsay_x', help: '', type: 'gauge', read: () => [[{}, ++reads]] }
+  const stop = observeMetrics(provider.getMeter('hearsay'), [metric])
   await reader.metrics()
   stop()
   await reader.metrics()

@@ -83,6 +83,8 @@ export function defaultPlugins(options: DefaultPluginOptions & BaseNodeOptions):
 /** The methods of the larger optional plugins, which users most often expect on every node. */
 const OPTIONAL_METHODS = { store: ['store', 'stores'], crdt: ['crdt'], payloads: ['share', 'fetch', 'acceptPayloads'] }
 
+const STUBS = new WeakSet<object>()
+
 /** Installed last. Adds those methods that the node lacks, so that a call from JavaScript says which plugin to add. */
 export const missingPlugins: Plugin = {
   name: 'missing-plugins',
@@ -94,6 +96,12 @@ export const missingPlugins: Plugin = {
           const advice = `import { ${plugin} } from 'hearsay/plugins', and create the node with plugins: [${plugin}()]`
           throw new HearsayError('ERR_UNSUPPORTED', `node.${method}() needs the ${plugin} plugin: ${advice}`)
         }
+    for (const stub of Object.values(stubs)) STUBS.add(stub)
     return stubs
   },
+}
+
+/** Returns whether a plugin has added a method to a node, as opposed to {@link missingPlugins}. */
+export function hasMethod(node: object, method: string): boolean {
+  return method in node && !STUBS.has(Reflect.get(node, method) as object)
 }

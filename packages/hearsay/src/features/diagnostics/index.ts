@@ -10,6 +10,7 @@ import { handleDiagnosticQueries, REPORT, respondWithReport } from './responders
 
 export type { Diagnosis } from './diagnosis.ts'
 export type * from './history-api.ts'
+export { isRunning } from './view-digest.ts'
 
 /** What {@link diagnostics} adds to a node. */
 export interface DiagnosticsApi {

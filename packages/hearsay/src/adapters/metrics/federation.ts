@@ -1,5 +1,5 @@
-import type { Datacenter } from 'hearsay/plugins'
-import { type MetricFamily, unlabeled } from '../metrics/family.ts'
+import type { Datacenter } from '../../features/federation/index.ts'
+import { type MetricFamily, unlabeled } from './family.ts'
 
 /** The metrics of federation. Those by datacenter have values only on gateways. */
 export const FEDERATION_FAMILIES: readonly MetricFamily[] = [

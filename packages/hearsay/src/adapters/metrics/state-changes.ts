@@ -1,4 +1,5 @@
-import type { HearsayNode, Member, MemberStatus } from 'hearsay'
+import type { Member, MemberStatus } from '../../node/api.ts'
+import type { HearsayNode } from '../../plugins/plan-node.ts'
 
 /** A member's state in a transition. `none` is the state before joining and after being reaped. */
 export type ChangedState = Exclude<MemberStatus, 'leaving'> | 'none'

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { describe, expect, it } from 'vitest'
-import type { Member } from '../../../hearsay/src/node/api.ts'
-import type { HearsayNode } from '../../../hearsay/src/plugins/plan-node.ts'
+import type { Member } from '../../node/api.ts'
+import type { HearsayNode } from '../../plugins/plan-node.ts'
 import { StateChanges } from './state-changes.ts'
 import { viewDigest } from './families.ts'
 

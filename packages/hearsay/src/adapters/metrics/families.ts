@@ -1,14 +1,17 @@
 import { createHash } from 'node:crypto'
-import type { Member, MemberStatus } from 'hearsay'
-import { type BroadcastStats, isRunning, type MessageTotals } from 'hearsay/admin'
-import { FEDERATION_FAMILIES } from '../federation/metrics.ts'
+import { isRunning } from '../../features/diagnostics/index.ts'
+import type { BroadcastStats } from '../../features/topics/index.ts'
+import type { Member, MemberStatus } from '../../node/api.ts'
+import { VERSION } from '../../node/version.ts'
+import type { MessageTotals } from '../../transport/message-counts.ts'
 import { type HistogramFamily, type Labels, type MetricFamily, unlabeled } from './family.ts'
+import { FEDERATION_FAMILIES } from './federation.ts'
 
 const STATUSES: readonly MemberStatus[] = ['alive', 'suspect', 'leaving', 'left', 'failed']
 
-/** The agent's gauges and counters, excluding the process metrics. */
+/** A node's gauges and counters. */
 export const FAMILIES: readonly MetricFamily[] = [
-  gauge('build_info', 'Always 1; the version is a label.', ({ version }) => [[{ version }, 1]]),
+  gauge('build_info', 'Always 1; the version is a label.', () => [[{ version: VERSION }, 1]]),
   gauge('members', 'Members known to this node, including itself, by state.', ({ members }) =>
     STATUSES.map((state) => [{ state }, members.filter(({ status }) => status === state).length]),
   ),
@@ -43,35 +46,16 @@ export const FAMILIES: readonly MetricFamily[] = [
   counter('messages_received_total', 'Messages received, by type and transport.', ({ stats }) =>
     byType(stats.messagesReceived),
   ),
-  counter(
-    'log_dropped_lines_total',
-    'Log lines that were dropped, because the output was stalled or full.',
-    (snapshot) => [[{}, snapshot.droppedLogLines]],
-  ),
   gauge('finding', 'Always 1 for each lasting fault that “hearsay doctor” reports on this node.', ({ findings }) =>
     [...new Set(findings.map(({ code }) => code))].map((code) => [{ code }, 1]),
   ),
-  // Every agent has the whole catalog, so a series for each healthy service would multiply with the cluster's size.
+  // Every node has the whole catalog, so a series for each healthy service would multiply with the cluster's size.
   gauge('service_critical_ratio', 'Share of a service’s instances that are critical, if any is.', ({ catalog }) =>
-    [...catalog.services().keys()].flatMap((service) => {
-      const instances = catalog.instances(service)
+    [...(catalog?.services().keys() ?? [])].flatMap((service) => {
+      const instances = catalog?.instances(service) ?? []
       const critical = instances.filter(({ status }) => status === 'critical').length
       return critical === 0 ? [] : [[{ service }, critical / instances.length]]
     }),
-  ),
-  counter('dns_responses_total', 'DNS responses, by transport and response code.', ({ dns }) =>
-    Object.entries(dns.responses).flatMap(([transport, counts]) =>
-      Object.entries(counts).map(([code, count]): [Labels, number] => [{ transport, code }, count]),
-    ),
-  ),
-  counter('dns_truncated_total', 'DNS responses that were too small for all records.', ({ dns }) => [
-    [{}, dns.truncated],
-  ]),
-  counter('dns_rate_limited_total', 'DNS queries over UDP that exceeded the rate limit.', ({ dns }) => [
-    [{}, dns.rateLimited],
-  ]),
-  counter('dns_dropped_total', 'DNS packets and connections that were dropped, by reason.', ({ dns }) =>
-    Object.entries(dns.dropped).map(([reason, count]) => [{ reason }, count]),
   ),
   unlabeled('counter', 'packets_sent_total', 'Packets sent over UDP and TCP.', ({ packetsSent }) => packetsSent),
   unlabeled('counter', 'packets_received_total', 'Packets received.', ({ packetsReceived }) => packetsReceived),
@@ -113,15 +97,10 @@ export const FAMILIES: readonly MetricFamily[] = [
   gauge(
     'key_usage_ratio',
     'Estimated share of the messages that are safe under the primary key that were sent.',
-    ({ keyUsage }) => Object.entries(keyUsage).map(([pool, ratio]) => [{ pool }, ratio]),
+    ({ keyUsage }) => [[{ pool: 'lan' }, keyUsage]],
   ),
   gauge('certificate_expiry_timestamp_seconds', 'Expiry of this node’s TLS certificate, in Unix time.', ({ stats }) =>
     stats.certificateExpiresAt === undefined ? [] : [[{}, stats.certificateExpiresAt / 1000]],
-  ),
-  gauge(
-    'https_certificate_expiry_timestamp_seconds',
-    'Expiry of the HTTPS certificate, in Unix time.',
-    ({ httpsExpiresAt }) => (httpsExpiresAt === undefined ? [] : [[{}, httpsExpiresAt / 1000]]),
   ),
   unlabeled(
     'gauge',
@@ -189,61 +168,25 @@ export const FAMILIES: readonly MetricFamily[] = [
   ...FEDERATION_FAMILIES,
 ]
 
-/** The agent's histograms. */
+/** A node's histograms. */
 export const HISTOGRAMS: readonly HistogramFamily[] = [
   {
     name: 'hearsay_probe_duration_seconds',
     help: 'Round-trip time of direct probes.',
+    type: 'histogram',
     read: ({ stats }) => [[{ result: 'answered' }, stats.roundTrips]],
   },
   {
     name: 'hearsay_push_pull_duration_seconds',
     help: 'Duration of push/pull state exchanges started by this node.',
+    type: 'histogram',
     read: ({ stats }) => Object.entries(stats.exchanges).map(([result, times]) => [{ result }, times]),
   },
   {
     name: 'hearsay_propagation_duration_seconds',
     help: 'Delay of beacons from their publisher to this node, by wall clock.',
-    read: ({ propagation }) => [[{}, propagation]],
-  },
-  {
-    name: 'hearsay_http_request_duration_seconds',
-    help: 'Duration of HTTP requests to the agent.',
-    read: ({ requests }) => requests.map(({ times, ...labels }) => [labels, times]),
-  },
-]
-
-/** Metrics under the names used by dskit's memberlist (Mimir, Loki), so that their alerts and dashboards work. */
-export const MEMBERLIST_CLIENT: readonly MetricFamily[] = [
-  {
-    name: 'memberlist_client_cluster_members_count',
-    help: 'Live members of the cluster.',
-    type: 'gauge',
-    read: ({ stats }) => [[{}, stats.liveMembers]],
-  },
-  {
-    name: 'memberlist_client_cluster_node_health_score',
-    help: 'Health score of this node; 0 is healthy.',
-    type: 'gauge',
-    read: ({ stats }) => [[{}, stats.health]],
-  },
-  {
-    name: 'memberlist_client_messages_in_broadcast_queue',
-    help: 'Messages waiting in the gossip queue.',
-    type: 'gauge',
-    read: ({ stats }) => [[{ queue: 'gossip' }, stats.queuedBroadcasts]],
-  },
-  {
-    name: 'memberlist_client_state_pushes_total',
-    help: 'Full state pushes sent by this node.',
-    type: 'counter',
-    read: ({ stats }) => [[{}, pushPullCount(stats.messagesSent)]],
-  },
-  {
-    name: 'memberlist_client_state_pulls_total',
-    help: 'Full state pushes received by this node.',
-    type: 'counter',
-    read: ({ stats }) => [[{}, pushPullCount(stats.messagesReceived)]],
+    type: 'histogram',
+    read: ({ beacons }) => [[{}, beacons.read()]],
   },
 ]
 
@@ -263,10 +206,6 @@ function byType(totals: MessageTotals): [Labels, number][] {
   return Object.entries(totals).flatMap(([transport, types]) =>
     Object.entries(types).map(([type, count]): [Labels, number] => [{ type, transport }, count]),
   )
-}
-
-function pushPullCount({ stream = {} }: MessageTotals): number {
-  return (stream['swim_push_pull'] ?? 0) + (stream['swim_push_pull_reply'] ?? 0)
 }
 
 /**

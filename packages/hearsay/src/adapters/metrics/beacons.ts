@@ -1,5 +1,6 @@
-import type { HearsayNode, Topic, TopicMessage } from 'hearsay'
-import { DurationHistogram } from 'hearsay-common'
+import { DurationHistogram, type DurationStats } from 'hearsay-common'
+import type { Topic, TopicMessage } from '../../features/topics/index.ts'
+import type { HearsayNode } from '../../plugins/plan-node.ts'
 
 const TOPIC = 'hearsay/beacon'
 /** Frequent enough for an hourly 99th percentile with a few nodes, and negligible in a large cluster. */
@@ -12,8 +13,7 @@ const MAX_DELAY_MS = 3_600_000
  * monitored cluster has about one beacon per minute, and an unmonitored one has none.
  */
 export class Beacons {
-  /** The delays from the publisher to this node, according to their wall clocks. */
-  readonly times: DurationHistogram = new DurationHistogram()
+  readonly #times = new DurationHistogram()
   readonly #node: HearsayNode
   #topic: Topic | undefined
   #lastAt = Number.NEGATIVE_INFINITY
@@ -22,8 +22,13 @@ export class Beacons {
     this.#node = node
   }
 
-  /** Called on every scrape. */
-  onScrape(): void {
+  /** Returns the delays from the publishers to this node, according to their wall clocks. */
+  read(): DurationStats {
+    this.#publishIfDue()
+    return this.#times.stats
+  }
+
+  #publishIfDue(): void {
     if (this.#node.isClosed || this.#node.stats().broadcasts === undefined) return
     this.#topic ??= this.#listen()
     if (performance.now() - this.#lastAt < PERIOD_MS) return
@@ -39,6 +44,6 @@ export class Beacons {
   #onBeacon({ payload, at }: TopicMessage): void {
     this.#lastAt = performance.now()
     const delayMs = at - Number(Buffer.from(payload).toString('latin1'))
-    if (Math.abs(delayMs) < MAX_DELAY_MS) this.times.add(Math.max(0, delayMs))
+    if (Math.abs(delayMs) < MAX_DELAY_MS) this.#times.add(Math.max(0, delayMs))
   }
 }

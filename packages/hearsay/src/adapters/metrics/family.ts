@@ -1,31 +1,27 @@
-import type { Finding, Member, NodeStats, Partition, StoreInfo } from 'hearsay'
 import type { DurationStats } from 'hearsay-common'
-import type { CatalogView, FederationStats } from 'hearsay/plugins'
-import type { DnsStats } from '../dns/dns-server.ts'
-import type { RequestTimes } from './request-times.ts'
+import type { CatalogView } from '../../features/catalog/index.ts'
+import type { FederationStats } from '../../features/federation/index.ts'
+import type { Partition } from '../../features/partition/index.ts'
+import type { StoreInfo } from '../../features/store/index.ts'
+import type { Member } from '../../node/api.ts'
+import type { NodeStats } from '../../plugins/plan-node.ts'
+import type { Finding } from '../../transport/ports.ts'
+import type { Beacons } from './beacons.ts'
 import type { StateChanges } from './state-changes.ts'
 
-/** The agent's state at the time of a scrape. */
+/** A node's state at the time of a scrape. */
 export interface MetricsSnapshot {
-  readonly version: string
   readonly stats: NodeStats & { readonly federation?: FederationStats }
   readonly members: readonly Member[]
   readonly findings: readonly Finding[]
-  readonly catalog: CatalogView
+  readonly catalog: CatalogView | undefined
   readonly stores: readonly StoreInfo[]
   readonly partition: Partition | undefined
   /** The number of installed keys; 0 without encryption. */
   readonly keys: number
-  /** `node.keys.usage` by gossip pool. */
-  readonly keyUsage: Readonly<Record<string, number>>
-  /** When the certificate of the HTTPS port expires, in milliseconds since the Unix epoch. */
-  readonly httpsExpiresAt: number | undefined
+  readonly keyUsage: number
   readonly changes: StateChanges
-  readonly droppedLogLines: number
-  readonly dns: DnsStats
-  readonly requests: readonly RequestTimes[]
-  /** The propagation delays of beacons. */
-  readonly propagation: DurationStats
+  readonly beacons: Beacons
 }
 
 /** The labels of one time series. */
@@ -44,6 +40,7 @@ export interface MetricFamily {
 export interface HistogramFamily {
   readonly name: string
   readonly help: string
+  readonly type: 'histogram'
   readonly read: (snapshot: MetricsSnapshot) => readonly (readonly [labels: Labels, times: DurationStats])[]
 }
 

@@ -1,0 +1,93 @@
+import { type DurationStats, errorMessage } from 'hearsay-common'
+import type { CatalogApi } from '../../features/catalog/index.ts'
+import type { StoreApi } from '../../features/store/index.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { hasMethod } from '../../plugins/default-plugins.ts'
+import type { HearsayNode } from '../../plugins/plan-node.ts'
+import { Beacons } from './beacons.ts'
+import { FAMILIES, HISTOGRAMS } from './families.ts'
+import type { MetricsSnapshot } from './family.ts'
+import { StateChanges } from './state-changes.ts'
+
+/** A metric under its Prometheus name. `read()` returns the labels and the current value of each of its series. */
+export type Metric = { readonly name: string; readonly help: string } & (
+  | { readonly type: 'gauge' | 'counter'; read(): readonly (readonly [Readonly<Record<string, string>>, number])[] }
+  | { readonly type: 'histogram'; read(): readonly (readonly [Readonly<Record<string, string>>, DurationStats])[] }
+)
+
+/**
+ * Returns a node's metrics, for a program that exports them together with its own. State changes are counted from this
+ * call on. An application uses the plugin from `hearsay/prom-client` or `hearsay/opentelemetry` instead.
+ *
+ * @example
+ * for (const metric of nodeMetrics(node)) console.log(metric.name, metric.read())
+ */
+export function nodeMetrics(node: HearsayNode): Metric[] {
+  const [changes, beacons] = [new StateChanges(node), new Beacons(node)]
+  let current: MetricsSnapshot | undefined
+  /** A scrape reads all metrics synchronously, so they share one snapshot. */
+  const snapshot = (): MetricsSnapshot => {
+    if (current === undefined) queueMicrotask(() => (current = undefined))
+    return (current ??= {
+      stats: node.stats(),
+      members: node.members(),
+      findings: node.findings(),
+      catalog: (node as Partial<CatalogApi>).catalog?.view,
+      stores: hasMethod(node, 'stores') ? (node as HearsayNode & StoreApi).stores() : [],
+      partition: node.partition,
+      keys: node.keys.ring.length,
+      keyUsage: node.keys.usage,
+      changes,
+      beacons,
+    })
+  }
+  return [...FAMILIES, ...HISTOGRAMS].map((family) => ({ ...family, read: () => family.read(snapshot()) }) as Metric)
+}
+
+/** The metrics of the open nodes that export to one registry or meter, by the name of the node. */
+type NodeGroup = Map<string, readonly Metric[]>
+
+/** A registry can outlive this module, as when a development server reloads it, so the registry holds the group. */
+const GROUP = Symbol.for('hearsay.metrics')
+
+/**
+ * Exports a node's metrics from its start until it closes, with its name as the label `hearsay_node`.
+ *
+ * @param target - The registry or meter.
+ * @param register - Receives metrics that have the series of all nodes of the target, now and later.
+ */
+export function exportNode(
+  context: PluginContext,
+  target: object,
+  register: (metrics: readonly Metric[], isFirstNode: boolean) => void,
+): void {
+  let remove = (): void => {}
+  context.hook('start', () => {
+    const { name } = context.node
+    const isFirstNode = !(GROUP in target)
+    const group = ((target as { [GROUP]?: NodeGroup })[GROUP] ??= new Map() as NodeGroup)
+    const metrics = nodeMetrics(context.node as HearsayNode)
+    if (group.has(name)) {
+      const message = `another node in this process is also named "${name}", and its metrics are no longer exported: rename one`
+      context.warn({ code: 'ERR_METRICS', message })
+    }
+    group.set(name, metrics)
+    remove = () => void (group.get(name) === metrics && group.delete(name))
+    try {
+      register(combine(group), isFirstNode)
+    } catch (error) {
+      context.warn({ code: 'ERR_METRICS', message: `cannot export metrics: ${errorMessage(error)}` })
+    }
+  })
+  context.hook('closing', () => remove())
+}
+
+function combine(group: NodeGroup): Metric[] {
+  return [...FAMILIES, ...HISTOGRAMS].map(({ name, help, type }, index) => {
+    const read = (): unknown[] =>
+      [...group].flatMap(([node, metrics]) =>
+        (metrics[index]?.read() ?? []).map(([labels, value]) => [{ ...labels, hearsay_node: node }, value]),
+      )
+    return { name, help, type, read } as Metric
+  })
+}

@@ -1,0 +1,91 @@
+import type { DurationStats } from 'hearsay-common'
+import type { PluginContext } from '../../node/plugin.ts'
+import type { Labels } from '../metrics/family.ts'
+import { exportNode, type Metric } from '../metrics/node-metrics.ts'
+
+/** The subset of `Meter` from `@opentelemetry/api` that hearsay uses. Declared here so that the agent needs no such package. */
+export interface OpenTelemetryMeter {
+  createObservableGauge(name: string, options: { description: string }): object
+  createObservableCounter(name: string, options: { description: string }): object
+  createHistogram(
+    name: string,
+    options: { description: string; advice: { explicitBucketBoundaries: number[] } },
+  ): { record(value: number, attributes: Labels): void }
+  addBatchObservableCallback(callback: (result: Observations) => void, instruments: object[]): void
+  removeBatchObservableCallback(callback: (result: Observations) => void, instruments: object[]): void
+}
+
+interface Observations {
+  observe(instrument: object, value: number, attributes: Labels): void
+}
+
+/** Exports a node's metrics to a meter while the node is open. */
+export function exportMetrics(context: PluginContext, meter: OpenTelemetryMeter): void {
+  exportNode(context, meter, (metrics, isFirstNode) => isFirstNode && observeMetrics(meter, metrics))
+}
+
+/**
+ * Exports metrics through OpenTelemetry. The instruments have the Prometheus names and no unit, because exporters
+ * disagree about appending a unit to a name.
+ *
+ * @returns A function that stops the export.
+ * @example
+ * const exportTo = (meter: OpenTelemetryMeter) => observeMetrics(meter, nodeMetrics(node))
+ */
+export function observeMetrics(meter: OpenTelemetryMeter, metrics: readonly Metric[]): () => void {
+  const instruments: object[] = []
+  const collectors = metrics.map((metric) => {
+    if (metric.type === 'histogram') return histogramCollector(meter, metric)
+    const { name, help: description, type } = metric
+    const instrument = meter[type === 'gauge' ? 'createObservableGauge' : 'createObservableCounter'](name, {
+      description,
+    })
+    instruments.push(instrument)
+    let previous = new Map<string, Labels>()
+    return (result: Observations) => {
+      const series = metric.read()
+      for (const [labels, value] of series) result.observe(instrument, value, labels)
+      if (type === 'counter') return
+      // The SDK exports the last value of a series forever, which would keep the alert for a resolved fault firing.
+      const current = new Map(series.map(([labels]) => [JSON.stringify(labels), labels]))
+      for (const [key, labels] of previous) if (!current.has(key)) result.observe(instrument, Number.NaN, labels)
+      previous = current
+    }
+  })
+  const collect = (result: Observations): void => {
+    for (const collector of collectors) collector(result)
+  }
+  meter.addBatchObservableCallback(collect, instruments)
+  return () => meter.removeBatchObservableCallback(collect, instruments)
+}
+
+/** OpenTelemetry has no observable histogram, so each collection records the durations that were added since the last. */
+function histogramCollector(meter: OpenTelemetryMeter, metric: Metric & { type: 'histogram' }): () => void {
+  let histogram: ReturnType<OpenTelemetryMeter['createHistogram']> | undefined
+  let previous = new Map<string, DurationStats>()
+  return () => {
+    const current = new Map<string, DurationStats>()
+    for (const [labels, stats] of metric.read()) {
+      const advice = { explicitBucketBoundaries: stats.buckets.map(([ms]) => ms / 1000) }
+      histogram ??= meter.createHistogram(metric.name, { description: metric.help, advice })
+      const key = JSON.stringify(labels)
+      for (const [ms, count] of addedDurations(previous.get(key), stats))
+        for (let i = 0; i < count; i++) histogram.record(ms / 1000, labels)
+      current.set(key, stats)
+    }
+    previous = current
+  }
+}
+
+/** Returns durations that add the same counts to each bucket, and the same sum, as those between two readings. */
+function addedDurations(before: DurationStats | undefined, after: DurationStats): [ms: number, count: number][] {
+  const sumMs = after.sumMs - (before?.sumMs ?? 0)
+  const addedUpTo = (i: number): number =>
+    i < 0 ? 0 : (after.buckets[i]?.[1] ?? after.count) - (before?.buckets[i]?.[1] ?? before?.count ?? 0)
+  const limits = [0, ...after.buckets.map(([ms]) => ms)]
+  const buckets = limits.map((min, i) => ({ min, max: limits[i + 1] ?? sumMs, count: addedUpTo(i) - addedUpTo(i - 1) }))
+  if (buckets.some(({ count }) => count < 0)) return addedDurations(undefined, after) // a new node has the same name
+  const total = (bound: 'min' | 'max'): number => buckets.reduce((sum, bucket) => sum + bucket[bound] * bucket.count, 0)
+  const position = Math.min(1, Math.max(1e-9, (sumMs - total('min')) / (total('max') - total('min'))))
+  return buckets.map(({ min, max, count }) => [max - (1 - position) * (max - min), count])
+}

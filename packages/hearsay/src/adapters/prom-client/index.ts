@@ -1,0 +1,71 @@
+/** Exports a node's metrics through prom-client. Needs the package `prom-client`. */
+import { badOption, checkOptions, type DurationStats } from 'hearsay-common'
+import { register, type Registry, type RegistryContentType } from 'prom-client'
+import type { Plugin } from '../../node/plugin.ts'
+import type { Labels } from '../metrics/family.ts'
+import { exportNode, type Metric } from '../metrics/node-metrics.ts'
+
+/** Options for {@link prometheus}. */
+export interface PrometheusOptions {
+  /** The registry that your application serves. Default: prom-client's global `register`. */
+  readonly registry?: Registry<RegistryContentType> | undefined
+}
+
+/**
+ * A plugin that adds the node's metrics to a prom-client registry, until the node closes. They are computed when the
+ * registry is read. Each series has the node's name as the label `hearsay_node`, so several nodes can share a registry.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION` if `registry` is not a registry.
+ * @example
+ * import { register } from 'prom-client'
+ *
+ * const node = await createNode({ plugins: [prometheus()] })
+ * console.log(await register.metrics())
+ */
+export function prometheus(options: PrometheusOptions = {}): Plugin {
+  const { registry = register } = checkOptions(options, { registry: 'object' })
+  if (typeof registry.registerMetric !== 'function') throw badOption('"registry" must be a Registry of prom-client')
+  return {
+    name: 'prometheus',
+    setup(context) {
+      exportNode(context, registry, (metrics) => registerMetrics(registry, metrics))
+      return {}
+    },
+  }
+}
+
+/**
+ * Adds metrics, such as those of `nodeMetrics()` from `hearsay/admin`, to a registry. They replace any of the same name.
+ *
+ * @example
+ * import { register } from 'prom-client'
+ *
+ * registerMetrics(register, [{ name: 'up_seconds', help: 'Uptime.', type: 'gauge', read: () => [[{}, process.uptime()]] }])
+ */
+export function registerMetrics(registry: Registry<RegistryContentType>, metrics: readonly Metric[]): void {
+  for (const metric of metrics) {
+    const { name, help, type } = metric
+    const values = (): object[] =>
+      metric.type === 'histogram'
+        ? metric.read().flatMap(([labels, stats]) => histogram(name, labels, stats))
+        : metric.read().map(([labels, value]) => ({ labels, value }))
+    // prom-client's own classes store their values. For OpenMetrics, the registry changes the `name` of a counter.
+    const collector = {
+      name,
+      type,
+      get: async () => ({ name: collector.name, help, type, aggregator: 'sum', values: values() }),
+      reset() {},
+    }
+    registry.removeSingleMetric(name)
+    registry.registerMetric(collector as never)
+  }
+}
+
+function histogram(name: string, labels: Labels, { count, sumMs, buckets }: DurationStats): object[] {
+  const limits = [...buckets.map(([ms, bucketCount]) => [ms / 1000, bucketCount]), ['+Inf', count]]
+  return [
+    ...limits.map(([le, value]) => ({ metricName: `${name}_bucket`, labels: { ...labels, le }, value })),
+    { metricName: `${name}_sum`, labels, value: sumMs / 1000 },
+    { metricName: `${name}_count`, labels, value: count },
+  ]
+}
