@@ -85,6 +85,7 @@ async function buildPackages(sources) {
   const code = await runChild(process.execPath, [at('node_modules/typescript/bin/tsc'), '-p', 'tsconfig.dist.json'])
   if (code !== 0) throw new Error('the type declarations could not be generated; see the errors above')
   const { esm, cjs } = await buildLibrary('hearsay', 'hearsay', [PROTOBUF_WIRE, HASHES], sources)
+  guardPeer(esm, cjs, { entry: 'opentelemetry', peer: '@opentelemetry/api', name: 'openTelemetry' })
   guardPeer(esm, cjs, { entry: 'prom-client', peer: 'prom-client', name: 'prometheus, registerMetrics' })
   guardPeer(esm, cjs, { entry: 'yjs', peer: 'yjs', name: 'YjsDocument' })
   guardPeer(esm, cjs, { entry: 'socket.io', peer: 'socket.io-adapter', name: 'createAdapter' })

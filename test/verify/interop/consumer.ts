@@ -8,7 +8,7 @@ import type { Check, Report } from '../check.ts'
 
 const NODE_MAJORS = [20, 22, 24]
 const TOOLS = ['typescript@5.9.3', '@types/node@20.19.43', 'jest@30.2.0']
-const OPTIONAL_PEERS = ['lmdb', 'multicast-dns', 'prom-client', 'socket.io-adapter', 'yjs']
+const OPTIONAL_PEERS = ['@opentelemetry/api', 'lmdb', 'multicast-dns', 'prom-client', 'socket.io-adapter', 'yjs']
 const MAX_PACKAGES = 4
 const MAX_MEGABYTES = 11
 /** The minified bundle of an application that uses only the default plugins. */

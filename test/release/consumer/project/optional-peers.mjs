@@ -12,6 +12,7 @@ for (const load of [(name) => import(name), async (name) => require(name)]) {
   await node.store('settings', { durable: mkdtempSync('data-') }).catch(print)
   await node.close()
   await load('hearsay/yjs').then(({ YjsDocument }) => YjsDocument.kind, print)
+  await load('hearsay/opentelemetry').then(({ openTelemetry }) => openTelemetry().name, print)
   await load('hearsay/prom-client').then(({ prometheus }) => prometheus().name, print)
   await load('hearsay/socket.io').then(({ createAdapter }) => createAdapter.name, print)
   await createNode({ name: 'b', bind: '127.0.0.1:0', join: 'mdns:consumer' }).then((other) => other.close(), print)

@@ -118,5 +118,5 @@ it('starts a node whose registry throws, and refuses an option that is not a reg
   }
   const node = await virtualNetwork().createNode({ plugins: [prometheus({ registry })] })
   expect(node.isClosed).toBe(false)
-  expect(() => prometheus({ registry: {} as Registry })).toThrow('"registry" must be a Registry of prom-client')
+  expect(() => prometheus({ registry: {} as Registry })).toThrow('must be a Registry of prom-client')
 })

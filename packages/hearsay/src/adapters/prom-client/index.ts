@@ -1,5 +1,5 @@
 /** Exports a node's metrics through prom-client. Needs the package `prom-client`. */
-import { badOption, checkOptions, type DurationStats } from 'hearsay-common'
+import { checkOptions, type DurationStats, withMethods } from 'hearsay-common'
 import { register, type Registry, type RegistryContentType } from 'prom-client'
 import type { Plugin } from '../../node/plugin.ts'
 import type { Labels } from '../metrics/family.ts'
@@ -23,8 +23,9 @@ export interface PrometheusOptions {
  * console.log(await register.metrics())
  */
 export function prometheus(options: PrometheusOptions = {}): Plugin {
-  const { registry = register } = checkOptions(options, { registry: 'object' })
-  if (typeof registry.registerMetric !== 'function') throw badOption('"registry" must be a Registry of prom-client')
+  const { registry = register } = checkOptions(options, {
+    registry: withMethods('a Registry of prom-client', 'registerMetric'),
+  })
   return {
     name: 'prometheus',
     setup(context) {

@@ -1,0 +1,33 @@
+/** Reports a node's activity to OpenTelemetry. Needs the package `@opentelemetry/api`. */
+import { type MeterProvider, metrics } from '@opentelemetry/api'
+import { checkOptions, withMethods } from 'hearsay-common'
+import type { Plugin } from '../../node/plugin.ts'
+import { VERSION } from '../../node/version.ts'
+import { exportMetrics } from './metrics.ts'
+
+/** Options for {@link openTelemetry}. */
+export interface OpenTelemetryOptions {
+  /** Receives the metrics. Default: the global provider at the time when the node is created. */
+  readonly meterProvider?: MeterProvider | undefined
+}
+
+/**
+ * A plugin that exports the node's metrics, under the same names as `hearsay/prom-client`. Start the SDK before you create
+ * the node.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION`
+ * @example
+ * const node = await createNode({ plugins: [openTelemetry()] })
+ */
+export function openTelemetry(options: OpenTelemetryOptions = {}): Plugin {
+  const { meterProvider = metrics } = checkOptions(options, {
+    meterProvider: withMethods('a MeterProvider', 'getMeter'),
+  })
+  return {
+    name: 'opentelemetry',
+    setup(context) {
+      exportMetrics(context, meterProvider.getMeter('hearsay', VERSION))
+      return {}
+    },
+  }
+}
