@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { join as joinPath } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode } from 'hearsay'
+import { createNode, handleShutdown } from 'hearsay'
 import { cache } from 'hearsay/plugins'
 import { LRUCache } from 'lru-cache'
 
@@ -41,8 +41,8 @@ const server = createServer((request, response) => {
     (error: unknown) => response.writeHead(500).end(String(error)),
   )
 })
+handleShutdown(node, { server })
 await node.ready()
 server.listen(0, '127.0.0.1', () => {
   console.log(`http://127.0.0.1:${(server.address() as AddressInfo).port} ${node.address}`)
 })
-process.once('SIGTERM', () => server.close(() => void node.leave()))

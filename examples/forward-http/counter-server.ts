@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { parseArgs } from 'node:util'
-import { createNode } from 'hearsay'
+import { createNode, handleShutdown } from 'hearsay'
 import { forwardToOwner } from 'hearsay/http'
 import { ring } from 'hearsay/plugins'
 
@@ -27,11 +27,7 @@ const server = createServer((request, response) =>
     response.end(`${JSON.stringify({ count: counts.get(key) ?? 0, owner: name })}\n`)
   }),
 )
+handleShutdown(node, { server })
 await once(server.listen(Number(http), node.member(name)?.host), 'listening')
 await counters.ready()
 console.log(`${name} is ready`)
-
-await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')])
-await counters.drain() // hands the counts over; the server forwards every request meanwhile
-await once(server.close(), 'close')
-await node.leave()

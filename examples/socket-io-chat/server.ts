@@ -1,6 +1,6 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { createNode } from 'hearsay'
+import { createNode, handleShutdown } from 'hearsay'
 import { createAdapter } from 'hearsay/socket.io'
 import { Server } from 'socket.io'
 
@@ -23,12 +23,8 @@ io.on('connection', (socket) => {
   })
 })
 
+handleShutdown(node, { server: http })
 await node.ready()
 http.listen(Number(PORT), () => {
   process.stdout.write(`port ${(http.address() as AddressInfo).port}, cluster address ${node.address}\n`)
-})
-
-process.once('SIGTERM', async () => {
-  await io.close()
-  await node.leave()
 })

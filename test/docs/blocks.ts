@@ -23,7 +23,7 @@ export const SLOW_COMMAND: RegExp = /^hearsay-lab (?:study run|plan) /
 const FENCE = /(?:<!--((?:(?!-->)[\s\S])*)-->\s*)?^( *)(`{3,}|~{3,})(\S*) ?(.*)\n([\s\S]*?)^\2\3$/dgm
 
 const TREATMENTS: readonly (readonly [RegExp, Treatment])[] = [
-  [/^(?:(?:ts|sh) run|(?:js|sh) quickstart)$/, 'executed'],
+  [/^(?:(?:ts|sh) run|(?:js|sh) quickstart|(?:ts|js) project)$/, 'executed'],
   [/^text output$/, 'compared'],
   [/^(?:ts|js)$/, 'excerpt'],
   [/^(?:sh|yaml|json)$/, 'validated'],

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { flagName, SETTINGS, variableName } from '../../packages/agent/src/config/settings.ts'
+import { variableName } from 'hearsay-common/settings'
+import { flagName, SETTINGS } from '../../packages/agent/src/config/settings.ts'
 import {
   ACCRUAL_DEFAULTS,
   adaptiveSettings,

@@ -1,16 +1,22 @@
 /** The hearsay agent: a node with an HTTP API, Serf RPC, metrics and event handlers. */
+export {
+  ConfigError,
+  type Setting,
+  type SettingKind,
+  type SettingsMap,
+  type SourcedValue,
+  variableName,
+} from 'hearsay-common/settings'
 export { Agent, type AgentNode, type AgentOptions, createAgent, type ReloadResult } from './agent.ts'
 export type { Reconfigurable } from './options.ts'
 export type { AgentStoreOptions } from './agent-stores.ts'
 export type { AgentFederationOptions, WanOptions } from './federation/wan-node.ts'
 export { agentOptions, logOptions } from './config/agent-options.ts'
 export { checkConfig, type CheckedConfig } from './config/check-config.ts'
-export { ConfigError } from './config/config-error.ts'
 export type { AclOptions, AclToken } from './consul/acl.ts'
 export { LiveConfig } from './config/live-config.ts'
 export { type ConfigSources, loadConfig, type LoadedConfig } from './config/load-config.ts'
-export { flagName, type Setting, type SettingKind, SETTINGS, variableName } from './config/settings.ts'
-export type { SettingsMap, SourcedValue } from './config/values.ts'
+export { flagName, SETTINGS } from './config/settings.ts'
 export type { DnsOptions } from './dns/dns-options.ts'
 export type { DnsRecordLine, DnsResponse } from './dns/dns-routes.ts'
 export type { IdentityResponse, SessionResponse } from './http/authentication.ts'

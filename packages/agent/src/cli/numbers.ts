@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander'
-import { type DurationUnit, parseDuration } from '../duration.ts'
+import { type DurationUnit, parseDuration } from 'hearsay-common'
 
 const UNIT_NAMES = { ms: 'milliseconds', s: 'seconds' } as const
 

@@ -1,9 +1,26 @@
-import { HearsayError, type ProfileName, PROFILES } from 'hearsay'
-import { errorMessage, nearest } from 'hearsay-common'
+import { HearsayError, PROFILES } from 'hearsay'
+import { errorMessage } from 'hearsay-common'
 import { splitCommand } from 'hearsay-common/node'
+import {
+  coerceSettings,
+  ConfigError,
+  listOf,
+  oneOf,
+  parseOff,
+  readConfiguredFile,
+  readKeys,
+  readNodeSettings,
+  readNumber,
+  readSecret,
+  type Section,
+  type Sections,
+  type SettingEntry,
+  type SettingsMap,
+  settingValue,
+  type SourcedValue,
+} from 'hearsay-common/settings'
 import { CHOICES, DEFAULTS } from 'hearsay/admin'
 import type { AgentStoreOptions } from '../agent-stores.ts'
-import { parseDuration } from '../duration.ts'
 import { checkHandler, HANDLER_DEFAULTS, type HandlerOptions, parseHandler } from '../handlers/handler-options.ts'
 import { KUBERNETES_DEFAULTS } from '../kubernetes/options.ts'
 import { LOG_FORMATS, type LogOptions } from '../log/agent-log.ts'
@@ -12,20 +29,8 @@ import { COMPATIBLE_METRICS, type CompatibleMetrics } from '../metrics/agent-met
 import type { AgentOptions } from '../options.ts'
 import { readDefinitions } from '../services/read-settings.ts'
 import type { StrongStoreOptions } from '../strong/options.ts'
-import { ConfigError } from './config-error.ts'
-import { oneOf, listOf, settingValue } from './load-config.ts'
 import { readAcl } from './read-acl.ts'
 import { readDns } from './read-dns.ts'
-import { readConfiguredFile } from './read-file.ts'
-import { readStrict } from './read-strict.ts'
-import {
-  parseSwitch,
-  type Section,
-  type Sections,
-  type SettingEntry,
-  type SettingsMap,
-  type SourcedValue,
-} from './values.ts'
 
 const ETCD_SETTINGS = { prefix: '', user: '', passwordFile: '', ca: '', cert: '', key: '' }
 
@@ -57,18 +62,10 @@ function readStrongStore(settings: SettingsMap): StrongStoreOptions | undefined 
  * const agent = await createAgent(agentOptions(settings))
  */
 export function agentOptions(settings: SettingsMap): AgentOptions {
-  const [keys, wanKeys] = [readKeys(settings, 'key'), readKeys(settings, 'wanKey')]
+  const wanKeys = readKeys(settings, 'wanKey')
   const failover = settingValue<readonly string[]>(settings, 'dnsFailover')
   const options: Record<string, unknown> = {
-    name: settingValue(settings, 'name'),
-    bind: settingValue(settings, 'bind'),
-    advertise: settingValue(settings, 'advertise'),
-    join: settingValue(settings, 'join'),
-    tags: settingValue(settings, 'tags'),
-    key: keys.length > 0 ? keys : undefined,
-    keyring: settingValue(settings, 'keyring'),
-    strict: readStrict(settings),
-    label: settingValue(settings, 'label'),
+    ...readNodeSettings(settings, { ...DEFAULTS, ...CHOICES, profiles: PROFILES }),
     datacenter: settingValue(settings, 'datacenter'),
     restartGraceMs: readNumber(settings, 'restartGraceMs'),
     wan: nonEmpty({
@@ -81,28 +78,9 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
       expireAfterMs: readNumber(settings, 'federationExpireAfterMs'),
       dnsFailover: failover?.length === 1 && /^\d+$/.test(String(failover[0])) ? Number(failover[0]) : failover,
     }),
-    region: settingValue(settings, 'region'),
-    zone: settingValue(settings, 'zone'),
-    profile: oneOf(settings, 'profile', Object.keys(PROFILES) as ProfileName[]),
-    dialect: oneOf(settings, 'dialect', CHOICES.dialect),
-    transport: oneOf(settings, 'transport', CHOICES.transport),
-    tls: coerceSettings(settings.get('tls'), { cert: '', key: '', ca: '' }),
-    swim: coerceSettings(settings.get('swim'), PROFILES.lan),
-    serf: coerceSettings(settings.get('serf'), DEFAULTS.serf),
-    accrual: readAccrual(settings),
-    broadcasts: settingValue(settings, 'broadcasts'),
-    partition: coerceSettings(settings.get('partition'), { expected: 1, ...DEFAULTS.partition }),
-    storm:
-      settingValue(settings, 'stormControl') === false ? false : coerceSettings(settings.get('storm'), DEFAULTS.storm),
-    reputation: readReputation(settings),
-    maxDatagramBytes: readNumber(settings, 'maxDatagramBytes'),
-    admission: settingValue(settings, 'admission'),
-    compress: settingValue(settings, 'compress'),
     insecureGossip: settingValue(settings, 'insecureGossip'),
     insecureHttp: settingValue(settings, 'insecureHttp'),
     insecureRpc: settingValue(settings, 'insecureRpc'),
-    snapshot: parseOff(settingValue<string>(settings, 'snapshot')),
-    rejoin: settingValue(settings, 'rejoin'),
     leaveTimeoutMs: readNumber(settings, 'leaveTimeoutMs'),
     http: parseOff(settingValue<string>(settings, 'http')),
     https: settingValue(settings, 'https'),
@@ -129,32 +107,6 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
 }
 
-/** Reads the accrual settings. A key such as `adaptive.max` enables the adaptive threshold with that override. */
-function readAccrual(settings: SettingsMap): object | undefined {
-  const prefix = 'adaptive.'
-  const overrides = ['targetIntervalMs', 'min', 'max', 'step'].map((key) => [prefix + key, 1] as const)
-  const flat = coerceSettings(settings.get('accrual'), { ...DEFAULTS.accrual, ...Object.fromEntries(overrides) })
-  if (flat === undefined) return undefined
-  const accrual: Record<string, unknown> = {}
-  const adaptive: Record<string, unknown> = {}
-  for (const [key, value] of Object.entries(flat)) {
-    if (key.startsWith(prefix)) adaptive[key.slice(prefix.length)] = value
-    else accrual[key] = value
-  }
-  return accrual['adaptive'] === false || Object.keys(adaptive).length === 0 ? accrual : { ...accrual, adaptive }
-}
-
-function readReputation(settings: SettingsMap): object | false | undefined {
-  const values = coerceSettings(settings.get('reputation'), { enabled: true, ...DEFAULTS.reputation })
-  const { enabled, ...options } = values ?? {}
-  return values && enabled !== false && options
-}
-
-/** Maps "off" to false. */
-function parseOff(text: string | undefined): string | false | undefined {
-  return text === 'off' ? false : text
-}
-
 /**
  * Converts loaded settings to options for `openLog()`.
  *
@@ -170,57 +122,8 @@ export function logOptions(settings: SettingsMap): LogOptions {
   }
 }
 
-function readNumber(settings: SettingsMap, key: string): unknown {
-  const setting = settings.get(key)
-  return coerceSettings(setting && { ...setting, value: { [key]: setting.value as string } }, { [key]: 0 })?.[key]
-}
-
 function nonEmpty(fields: object): object | undefined {
   return Object.values(fields).some((value) => value !== undefined) ? fields : undefined
-}
-
-function readKeys(settings: SettingsMap, setting: 'key' | 'wanKey'): readonly string[] {
-  const file = settings.get(`${setting}File`)
-  const configured = settings.get(setting)
-  if (file === undefined) return (configured?.value ?? []) as readonly string[]
-  if (configured !== undefined)
-    throw new ConfigError(file.origin, `keys are also set by ${configured.origin}: use only one of the two`)
-  return parseKeyFile(file.value as string, file.origin)
-}
-
-/** Reads the file that a setting names. A secret on the command line would be visible in the process list. */
-function readSecret(settings: SettingsMap, setting: string): string | undefined {
-  const file = settings.get(setting)
-  if (file === undefined) return undefined
-  const key = readText(file.value as string, file.origin)
-  if (key === '') throw new ConfigError(file.origin, `${file.value as string} contains no key`)
-  return key
-}
-
-function readText(path: string, origin: string): string {
-  try {
-    return readConfiguredFile(path).trim()
-  } catch (error) {
-    throw new ConfigError(origin, `the key file cannot be read: ${error instanceof Error ? error.message : ''}`)
-  }
-}
-
-function parseKeyFile(path: string, origin: string): readonly string[] {
-  const text = readText(path, origin)
-  const keys = text.startsWith('[') ? parseJsonKeys(text, origin) : text.split(/\s+/).filter((line) => line !== '')
-  if (keys.length === 0) throw new ConfigError(origin, `${path} contains no key`)
-  return keys
-}
-
-/** Parses Serf's keyring file format. */
-function parseJsonKeys(text: string, origin: string): readonly string[] {
-  try {
-    const parsed: unknown = JSON.parse(text)
-    if (Array.isArray(parsed) && parsed.every((key) => typeof key === 'string')) return parsed
-  } catch {
-    // Reported below, without the parser's message, which could quote a key.
-  }
-  throw new ConfigError(origin, 'the key file is not a JSON array of base64 strings')
 }
 
 /** Parses the `stores` setting. @throws {ConfigError} */
@@ -260,37 +163,4 @@ function readEntry({ run = '', ...others }: Exclude<SettingEntry, string>, origi
   const value = Object.fromEntries(Object.entries(others).map(([key, texts]) => [key, String(texts)])) // on: [a, b]
   const settings = coerceSettings({ value, origin }, { run: '', ...HANDLER_DEFAULTS })
   return { ...settings, run: typeof run === 'string' ? splitCommand(run) : run }
-}
-
-/**
- * Converts each string in a map setting to the type of its default: number, boolean or string. A key that ends in
- * `Ms` also accepts a duration such as `2s`.
- */
-function coerceSettings(
-  setting: SourcedValue | undefined,
-  defaults: object,
-): Record<string, number | boolean | string> | undefined {
-  if (setting === undefined) return undefined
-  const known = new Map<string, unknown>(Object.entries(defaults))
-  const read = ([key, text]: [string, string]): [string, number | boolean | string] => {
-    const example = known.get(key)
-    if (example === undefined) {
-      throw new ConfigError(
-        setting.origin,
-        `unknown setting "${key}"; did you mean "${nearest(key, [...known.keys()])}"?`,
-      )
-    }
-    if (typeof example === 'string') return [key, text]
-    if (typeof example === 'boolean') return [key, parseSwitch(text, `${setting.origin}: ${key}`)]
-    if (key.endsWith('Ms')) return [key, readDuration(key, text, setting.origin)]
-    if (typeof example === 'number' && text.trim() !== '' && Number.isFinite(Number(text))) return [key, Number(text)]
-    throw new ConfigError(setting.origin, `${key} is "${text}", but must be a number`)
-  }
-  return Object.fromEntries(Object.entries(setting.value as Readonly<Record<string, string>>).map(read))
-}
-
-function readDuration(key: string, text: string, origin: string): number {
-  const ms = parseDuration(text, 'ms')
-  if (ms !== undefined) return Number(ms.toPrecision(15)) // 1.1s is 1100, not 1100.0000000000002
-  throw new ConfigError(origin, `${key} is "${text}", but must be a number of milliseconds or a duration, such as 2s`)
 }

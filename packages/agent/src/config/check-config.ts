@@ -1,5 +1,6 @@
 import { HearsayError } from 'hearsay'
 import { checkConfiguration } from 'hearsay/admin'
+import { ConfigError, type SettingsMap } from 'hearsay-common/settings'
 import { checkAccess } from '../access/agent-access.ts'
 import { dnsSettings } from '../dns/dns-options.ts'
 import { checkFederation } from '../federation/wan-node.ts'
@@ -7,8 +8,6 @@ import type { LogOptions } from '../log/agent-log.ts'
 import { type AgentOptions, toNodeOptions } from '../options.ts'
 import { checkServiceOptions } from '../services/budget.ts'
 import { agentOptions, logOptions } from './agent-options.ts'
-import { ConfigError } from './config-error.ts'
-import type { SettingsMap } from './values.ts'
 
 /** A validated configuration. */
 export interface CheckedConfig {

@@ -2,17 +2,18 @@ import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorMessage } from 'hearsay-common'
 import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, type Pair, parseDocument } from 'yaml'
-import { ConfigError } from './config-error.ts'
-import { readConfiguredFile } from './read-file.ts'
-import { type Setting, SETTINGS } from './settings.ts'
 import {
+  ConfigError,
+  readConfiguredFile,
+  type Section,
+  type Setting,
   type SettingEntry,
   type SettingsMap,
-  type Section,
   type SettingValue,
   type SourcedValue,
   unknownKeyMessage,
-} from './values.ts'
+} from 'hearsay-common/settings'
+import { SETTINGS } from './settings.ts'
 
 /** Keeps a wrong path from exhausting memory. */
 const MAX_BYTES = 1 << 20

@@ -1,10 +1,9 @@
 import type { HearsayNode } from 'hearsay'
+import { refuseNewPipes, type SettingsMap } from 'hearsay-common/settings'
 import type { AdjustableLogger } from '../log/log-level.ts'
 import type { Reconfigurable, ReloadResult } from '../options.ts'
 import { checkConfig } from './check-config.ts'
 import { type ConfigSources, loadConfig, type LoadedConfig } from './load-config.ts'
-import { refuseNewPipes } from './read-file.ts'
-import type { SettingsMap } from './values.ts'
 
 /** The settings that can change without a restart. */
 const RELOADABLE: readonly string[] = ['tags', 'logLevel', 'acl', 'aclOpenLoopback', 'services', 'checks', 'nodeMeta']

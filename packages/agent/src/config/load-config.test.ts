@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { ConfigError, variableName } from 'hearsay-common/settings'
 import { agentOptions, logOptions } from './agent-options.ts'
-import { ConfigError } from './config-error.ts'
 import { loadConfig, type ConfigSources } from './load-config.ts'
-import { flagName, SETTINGS, variableName } from './settings.ts'
+import { flagName, SETTINGS } from './settings.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'hearsay-config-'))
 afterAll(() => rmSync(folder, { recursive: true }))

@@ -1,7 +1,12 @@
-import { nearest } from 'hearsay-common'
-import { ConfigError } from './config-error.ts'
-import { CONFIG_VARIABLE, flagName, type Setting, SETTINGS, variableName } from './settings.ts'
-import { type SettingsMap, parseValue, type SettingValue, splitList, type SourcedValue } from './values.ts'
+import {
+  parseValue,
+  readVariables,
+  type SettingsMap,
+  type SourcedValue,
+  unknownVariableWarnings,
+  variableName,
+} from 'hearsay-common/settings'
+import { CONFIG_VARIABLE, flagName, SETTINGS } from './settings.ts'
 
 /** The inputs of {@link loadConfig}. */
 export interface ConfigSources {
@@ -30,13 +35,13 @@ export interface LoadedConfig {
 export async function loadConfig({ flags, environment, file }: ConfigSources): Promise<LoadedConfig> {
   const path = file ?? environment[CONFIG_VARIABLE]
   const fromFile: SettingsMap = path === undefined || path === '' ? new Map() : await readFile(path)
-  const settings = new Map<string, SourcedValue>([...fromFile, ...fromEnvironment(environment), ...fromFlags(flags)])
-  return { settings, warnings: unknownVariableWarnings(environment) }
-}
-
-/** Returns the value of a setting, or undefined if it is not set. */
-export function settingValue<T extends SettingValue>(settings: SettingsMap, key: string): T | undefined {
-  return settings.get(key)?.value as T | undefined
+  const settings = new Map<string, SourcedValue>([
+    ...fromFile,
+    ...readVariables(SETTINGS, environment),
+    ...fromFlags(flags),
+  ])
+  const known = [...SETTINGS.map(variableName), CONFIG_VARIABLE]
+  return { settings, warnings: unknownVariableWarnings(known, environment) }
 }
 
 /** Imports the YAML parser only when there is a file to read. */
@@ -52,73 +57,4 @@ function fromFlags(flags: ConfigSources['flags']): [string, SourcedValue][] {
     const origin = `--${flagName(setting)}`
     return [[setting.key, { value: parseValue(setting, texts, origin), origin }]]
   })
-}
-
-function fromEnvironment(environment: ConfigSources['environment']): [string, SourcedValue][] {
-  return SETTINGS.flatMap((setting): [string, SourcedValue][] => {
-    const origin = variableName(setting)
-    const text = environment[origin]
-    if (text === undefined || text === '') return []
-    return [[setting.key, { value: parseValue(setting, splitVariable(setting, text), origin), origin }]]
-  })
-}
-
-function splitVariable({ kind }: Setting, text: string): readonly string[] {
-  if (kind === 'entries' || kind === 'documents') return text.split('\n').filter((line) => line.trim() !== '') // entries may contain commas
-  return kind === 'text' || kind === 'switch' ? [text] : splitList(text)
-}
-
-/**
- * Returns warnings for unknown `HEARSAY_*` variables. They are not errors, because Kubernetes injects variables such as
- * HEARSAY_SERVICE_HOST for a service named hearsay.
- */
-function unknownVariableWarnings(environment: ConfigSources['environment']): string[] {
-  const known = [...SETTINGS.map(variableName), CONFIG_VARIABLE, ...OTHER_VARIABLES]
-  return Object.keys(environment)
-    .filter((name) => name.startsWith('HEARSAY_') && !known.includes(name) && !/_(?:SERVICE|PORT)(?:_|$)/.test(name))
-    .map((name) => `unknown environment variable ${name}; did you mean ${nearest(name, known) ?? CONFIG_VARIABLE}?`)
-}
-
-/** Variables that are read by the CLI client, the lab and the project's tests. */
-const OTHER_VARIABLES = [
-  'HEARSAY_DATA',
-  'HEARSAY_HTTP_ADDR',
-  'HEARSAY_HTTP_VERIFY',
-  'HEARSAY_FENCING_TOKEN',
-  'HEARSAY_LOCK_SESSION',
-  'HEARSAY_SEED',
-  'HEARSAY_PLANT_BUG',
-  'HEARSAY_REPLAY',
-  'HEARSAY_TRACE',
-]
-
-/** Returns the value of a setting that must be one of `known`, or undefined if it is not set. @throws {ConfigError} */
-export function oneOf<T extends string>(settings: SettingsMap, key: string, known: readonly T[]): T | undefined {
-  const sourced = settings.get(key)
-  if (sourced === undefined) return undefined
-  return (
-    known.find((candidate) => candidate === sourced.value) ?? rejectValue(sourced, key, sourced.value as string, known)
-  )
-}
-
-/** Like {@link oneOf}, for a list setting. @throws {ConfigError} */
-export function listOf<T extends string>(
-  settings: SettingsMap,
-  key: string,
-  known: readonly T[],
-): readonly T[] | undefined {
-  const sourced = settings.get(key)
-  const values = sourced?.value as readonly string[] | undefined
-  return values?.map(
-    (value) =>
-      known.find((candidate) => candidate === value) ?? rejectValue(sourced as SourcedValue, key, value, known),
-  )
-}
-
-function rejectValue({ origin }: SourcedValue, key: string, value: string, known: readonly string[]): never {
-  const guess = nearest(value, known) ?? known[0]
-  throw new ConfigError(
-    origin,
-    `${key} is ${JSON.stringify(value)}, but must be one of ${known.join(', ')}; did you mean "${guess}"?`,
-  )
 }

@@ -1,9 +1,6 @@
 import { errorMessage } from 'hearsay-common'
+import { ConfigError, readConfiguredFile, type SettingsMap, settingValue } from 'hearsay-common/settings'
 import { Acl, type AclOptions, type AclToken } from '../consul/acl.ts'
-import { ConfigError } from './config-error.ts'
-import { settingValue } from './load-config.ts'
-import { readConfiguredFile } from './read-file.ts'
-import type { SettingsMap } from './values.ts'
 
 /** Parses and validates `acl` and `aclOpenLoopback`. The tokens of several files are combined. @throws {ConfigError} */
 export function readAcl(settings: SettingsMap): AclOptions | undefined {

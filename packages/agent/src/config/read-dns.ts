@@ -1,9 +1,7 @@
+import { ConfigError, type SettingsMap, settingValue } from 'hearsay-common/settings'
 import { DEFAULT_DNS_ADDRESS, DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
 import type { DnsOptions } from '../dns/dns-options.ts'
-import { parseDuration } from '../duration.ts'
-import { ConfigError } from './config-error.ts'
-import { settingValue } from './load-config.ts'
-import type { SettingsMap } from './values.ts'
+import { parseDuration } from 'hearsay-common'
 
 /** Reads the DNS settings. DNS is on by default only beside the default HTTP port, so that agents can share a host. */
 export function readDns(settings: SettingsMap): DnsOptions {

@@ -1,6 +1,5 @@
 import { errorMessage } from 'hearsay-common'
-import { ConfigError } from '../config/config-error.ts'
-import type { SettingsMap } from '../config/values.ts'
+import { ConfigError, type SettingsMap } from 'hearsay-common/settings'
 import type { ServiceOptions } from './api.ts'
 import { readCheck, readService } from './consul-format.ts'
 import { toCheck, toService } from './definitions.ts'

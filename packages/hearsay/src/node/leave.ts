@@ -1,3 +1,5 @@
+import type { Logger } from './api.ts'
+
 /** Options for `node.leave()`, and for `close()` on any handle. */
 export interface LeaveOptions {
   /** How long to wait for peers to confirm this node's state, in milliseconds. Default: 10,000. */
@@ -38,3 +40,22 @@ export interface Drain {
 
 /** The default of {@link LeaveOptions.timeoutMs}: a third of Kubernetes' default grace period. */
 export const DEFAULT_LEAVE_TIMEOUT_MS = 10_000
+
+/** What a graceful shutdown must know about a node, and about the parts of the application that are attached to it. */
+export interface Lifecycle {
+  /** Whether a shutdown or a leave has begun. */
+  isStopping: boolean
+  logger?: Logger | undefined
+  /** Steps that make other members stop sending requests to this process's HTTP servers. */
+  readonly beforeServers: Map<object, (signal: AbortSignal) => unknown>
+  /** Steps that end long-lived clients of those servers. */
+  readonly withServers: Map<object, () => unknown>
+}
+
+/** Returns the lifecycle of a node. It is kept on the node, because a bundler can load several copies of this module. */
+export function lifecycleOf(node: object): Lifecycle {
+  const key = Symbol.for('hearsay.lifecycle')
+  if (!(key in node))
+    Object.defineProperty(node, key, { value: { isStopping: false, beforeServers: new Map(), withServers: new Map() } })
+  return Reflect.get(node, key) as Lifecycle
+}

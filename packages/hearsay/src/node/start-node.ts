@@ -38,7 +38,7 @@ import type { EventStream, EventStreamOptions } from './event-stream.ts'
 import type { StrictSettings } from './identity.ts'
 import { Joiner, type JoinOptions } from './joiner.ts'
 import { Layers, type MountedLayer } from './layers.ts'
-import type { LeaveOptions, LeaveResult } from './leave.ts'
+import { type LeaveOptions, type LeaveResult, lifecycleOf } from './leave.ts'
 import { Members } from './members.ts'
 import { formatInstance, instanceIn, withoutTrailer, writeCluster, writeTrailer } from './metadata.ts'
 import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
@@ -126,6 +126,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     this.#waiters = new Waiters(host)
     this.#settings = settings
     this.#tags = settings.tags
+    lifecycleOf(this).logger = settings.logger
     this.#cluster = new ClusterName(plugins)
     const random = host.crypto.randomBytes(6).reduce((id, byte) => id * 256 + byte, 0) || 1
     this.#instance = settings.strict === undefined ? random : bindInstance(name, random)
@@ -299,6 +300,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
 
   async leave(options: LeaveOptions = {}): Promise<LeaveResult> {
     checkOptions(options, WAIT_RULES)
+    lifecycleOf(this).isStopping = true
     this.#leaving ??= this.#leave(options)
     return this.#leaving
   }

@@ -1,5 +1,6 @@
 import { Option } from 'commander'
-import { flagName, type Setting, SETTINGS, variableName } from '../../config/settings.ts'
+import { type Setting, variableName } from 'hearsay-common/settings'
+import { flagName, SETTINGS } from '../../config/settings.ts'
 
 /** The values that commander collected for each flag on the command line. */
 export type CollectedFlags = Readonly<Record<string, readonly string[] | undefined>>

@@ -1,3 +1,4 @@
+import type { SettingValue } from 'hearsay-common/settings'
 import {
   type AgentOptions,
   checkConfig,
@@ -7,7 +8,6 @@ import {
   type LoadedConfig,
 } from '../../index.ts'
 import { HIDDEN, redactCommand, redactSeed, redactTags } from '../../config/redact.ts'
-import type { SettingValue } from '../../config/values.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { Output, outputMode } from '../output/output.ts'
 import { type CollectedFlags, flagsBySetting } from './agent-flags.ts'

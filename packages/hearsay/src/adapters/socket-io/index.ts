@@ -1,6 +1,7 @@
 import { badOption, checkOptions, HearsayError, matching, TIMEOUT, WarningRateLimiter } from 'hearsay-common'
 import type { Adapter } from 'socket.io-adapter'
 import type { TopicGap } from '../../features/topics/index.ts'
+import { lifecycleOf } from '../../node/leave.ts'
 import { HearsayAdapter } from './adapter.ts'
 import { Channel } from './channel.ts'
 import type { Namespace } from './packet-codec.ts'
@@ -67,6 +68,7 @@ export function createAdapter(node: AdapterNode, options: AdapterOptions = {}): 
     }
     const adapter = new HearsayAdapter(nsp as Namespace, channel, requestsTimeout)
     channel.reporter = { onGap, onError }
+    lifecycleOf(node).withServers.set(channel, () => adapter.nsp.server.close())
     return adapter
   }
 }

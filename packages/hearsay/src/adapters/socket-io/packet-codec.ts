@@ -28,6 +28,7 @@ export interface Namespace {
   readonly adapter?: unknown
   readonly sockets: ReadonlyMap<string, Socket>
   readonly server: {
+    close(): unknown
     engine?: { close(): void }
     readonly encoder: { encode(packet: Packet): unknown[] }
     readonly _parser: { readonly Decoder: new (options: object) => Decoder }

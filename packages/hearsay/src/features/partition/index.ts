@@ -3,6 +3,7 @@ import { partitionOptions } from './protocol/options.ts'
 import type { PartitionEvent, PartitionSettings } from './partition-api.ts'
 import { Partition } from './partition.ts'
 
+export { PARTITION_DEFAULTS } from './protocol/options.ts'
 export type * from './partition-api.ts'
 export type { Partition } from './partition.ts'
 export type { DataRepair } from './partition.ts'

@@ -4,6 +4,7 @@ import type { ReputationEvent, ReputationStats } from './api.ts'
 import { type ReputationOptions, reputationOptions } from './protocol/options.ts'
 import { Reputation } from './reputation.ts'
 
+export { REPUTATION_DEFAULTS } from './protocol/options.ts'
 export type { ReputationOptions } from './protocol/options.ts'
 export type { QuarantineCause } from './protocol/protocol.ts'
 export type * from './api.ts'

@@ -92,6 +92,11 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
       })
   }
 
+  /** The node that has opened the ring. */
+  get node(): BaseNode {
+    return this.#owner.node
+  }
+
   /** Whether work on a key is running. */
   get isBusy(): boolean {
     return this.#holds.size > 0

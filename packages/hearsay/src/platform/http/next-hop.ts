@@ -1,6 +1,7 @@
 import { HearsayError } from 'hearsay-common'
 import type { KeyHold, OpenRing, Ring, RingChange, RingMember } from '../../features/ring/index.ts'
 import type { Member } from '../../node/api.ts'
+import { lifecycleOf } from '../../node/leave.ts'
 
 /** A request that waits this long for a key may come from a handler that the key is waiting for. */
 const BORROW_AFTER_MS = 500
@@ -13,11 +14,20 @@ export type Owners = Pick<Ring, 'acquire' | 'owner' | 'members'> & {
 /** One entry and one listener per ring, however many routes forward through it. */
 const lastMembers = new WeakMap<Owners, readonly RingMember[]>()
 
-/** Remembers the members of a ring for the time after it has closed. @throws {HearsayError} `ERR_CLOSED` */
+/**
+ * Remembers the members of a ring for the time after it has closed, and makes a shutdown drain the ring before it closes
+ * the server to which those members forward.
+ * @throws {HearsayError} `ERR_CLOSED`
+ */
 export function trackMembers(ring: Owners): void {
   if (lastMembers.has(ring)) return
   lastMembers.set(ring, ring.members())
   ring.on('change', ({ members }) => lastMembers.set(ring, members))
+  const open = ring as OpenRing
+  const { beforeServers } = lifecycleOf(open.node ?? ring)
+  const hasPeers = (): boolean => !open.isClosed && open.members().some(({ member }) => !member.self)
+  beforeServers.set(ring, (signal) => hasPeers() && open.handOver({ signal }))
+  open.on('close', () => beforeServers.delete(ring))
 }
 
 /**

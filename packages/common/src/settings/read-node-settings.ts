@@ -1,0 +1,152 @@
+import { errorMessage } from '../errors.ts'
+import { readConfiguredFile } from './read-file.ts'
+import { coerceSettings, ConfigError, oneOf, parseOff, readNumber, type SettingsMap, settingValue } from './values.ts'
+
+/** The library's allowed values, and its defaults, which give the names and types of the keys of each map. */
+export type KnownValues = Readonly<Record<'accrual' | 'partition' | 'reputation' | 'serf' | 'storm', object>> &
+  Readonly<Record<'dialect' | 'transport', readonly string[]>> & { readonly profiles: { readonly lan: object } }
+
+/**
+ * Converts the node's settings to options for `createNode()`. An option follows those that its validity depends on.
+ * @throws {ConfigError}
+ */
+export function readNodeSettings(settings: SettingsMap, known: KnownValues): Record<string, unknown> {
+  const keys = readKeys(settings, 'key')
+  return {
+    name: settingValue(settings, 'name'),
+    bind: settingValue(settings, 'bind'),
+    advertise: settingValue(settings, 'advertise'),
+    join: settingValue(settings, 'join'),
+    tags: settingValue(settings, 'tags'),
+    key: keys.length > 0 ? keys : undefined,
+    keyring: settingValue(settings, 'keyring'),
+    strict: readStrict(settings),
+    label: settingValue(settings, 'label'),
+    region: settingValue(settings, 'region'),
+    zone: settingValue(settings, 'zone'),
+    profile: oneOf(settings, 'profile', Object.keys(known.profiles)),
+    dialect: oneOf(settings, 'dialect', known.dialect),
+    tls: coerceSettings(settings.get('tls'), { cert: '', key: '', ca: '' }),
+    transport: oneOf(settings, 'transport', known.transport),
+    swim: coerceSettings(settings.get('swim'), known.profiles.lan),
+    serf: coerceSettings(settings.get('serf'), known.serf),
+    accrual: readAccrual(settings, known.accrual),
+    broadcasts: settingValue(settings, 'broadcasts'),
+    partition: coerceSettings(settings.get('partition'), { expected: 1, ...known.partition }),
+    storm:
+      settingValue(settings, 'stormControl') === false ? false : coerceSettings(settings.get('storm'), known.storm),
+    reputation: readReputation(settings, known.reputation),
+    maxDatagramBytes: readNumber(settings, 'maxDatagramBytes'),
+    admission: settingValue(settings, 'admission'),
+    compress: settingValue(settings, 'compress'),
+    snapshot: parseOff(settingValue<string>(settings, 'snapshot')),
+    rejoin: settingValue(settings, 'rejoin'),
+  }
+}
+
+/** Reads the accrual settings. A key such as `adaptive.max` enables the adaptive threshold with that override. */
+function readAccrual(settings: SettingsMap, defaults: object): object | undefined {
+  const prefix = 'adaptive.'
+  const overrides = ['targetIntervalMs', 'min', 'max', 'step'].map((key) => [prefix + key, 1] as const)
+  const flat = coerceSettings(settings.get('accrual'), { ...defaults, ...Object.fromEntries(overrides) })
+  if (flat === undefined) return undefined
+  const accrual: Record<string, unknown> = {}
+  const adaptive: Record<string, unknown> = {}
+  for (const [key, value] of Object.entries(flat)) {
+    if (key.startsWith(prefix)) adaptive[key.slice(prefix.length)] = value
+    else accrual[key] = value
+  }
+  return accrual['adaptive'] === false || Object.keys(adaptive).length === 0 ? accrual : { ...accrual, adaptive }
+}
+
+function readReputation(settings: SettingsMap, defaults: object): object | false | undefined {
+  const values = coerceSettings(settings.get('reputation'), { enabled: true, ...defaults })
+  const { enabled, ...options } = values ?? {}
+  return values && enabled !== false && options
+}
+
+/** Reads the keys of a setting, or of the file that its `…File` variant names. @throws {ConfigError} */
+export function readKeys(settings: SettingsMap, setting: 'key' | 'wanKey'): readonly string[] {
+  const file = settings.get(`${setting}File`)
+  const configured = settings.get(setting)
+  if (file === undefined) return (configured?.value ?? []) as readonly string[]
+  if (configured !== undefined)
+    throw new ConfigError(file.origin, `keys are also set by ${configured.origin}: use only one of the two`)
+  return parseKeyFile(file.value as string, file.origin)
+}
+
+/** Reads the file that a setting names. A secret on the command line would be visible in the process list. */
+export function readSecret(settings: SettingsMap, setting: string): string | undefined {
+  const file = settings.get(setting)
+  if (file === undefined) return undefined
+  const key = readText(file.value as string, file.origin)
+  if (key === '') throw new ConfigError(file.origin, `${file.value as string} contains no key`)
+  return key
+}
+
+function readText(path: string, origin: string): string {
+  try {
+    return readConfiguredFile(path).trim()
+  } catch (error) {
+    throw new ConfigError(origin, `the key file cannot be read: ${error instanceof Error ? error.message : ''}`)
+  }
+}
+
+function parseKeyFile(path: string, origin: string): readonly string[] {
+  const text = readText(path, origin)
+  const keys = text.startsWith('[') ? parseJsonKeys(text, origin) : text.split(/\s+/).filter((line) => line !== '')
+  if (keys.length === 0) throw new ConfigError(origin, `${path} contains no key`)
+  return keys
+}
+
+/** Parses Serf's keyring file format. */
+function parseJsonKeys(text: string, origin: string): readonly string[] {
+  try {
+    const parsed: unknown = JSON.parse(text)
+    if (Array.isArray(parsed) && parsed.every((key) => typeof key === 'string')) return parsed
+  } catch {
+    // Reported below, without the parser's message, which could quote a key.
+  }
+  throw new ConfigError(origin, 'the key file is not a JSON array of base64 strings')
+}
+
+/** Reads the settings of strict mode, and the files that they name. @throws {ConfigError} */
+function readStrict(settings: SettingsMap): object | undefined {
+  const [, given] = [...settings].find(([key]) => key.startsWith('strict')) ?? []
+  if (given === undefined) return undefined
+  const privateKey = readFile(settings, 'strictKeyFile')?.text
+  if (privateKey === undefined)
+    throw new ConfigError(given.origin, 'strict mode needs this member’s private key: set strictKeyFile')
+  const allow = readFile(settings, 'strictAllowFile')
+  return {
+    privateKey,
+    certificate: readFile(settings, 'strictCertificateFile')?.text,
+    operators: settingValue(settings, 'strictOperators'),
+    allow: allow && parseAllowList(allow.text, allow.origin),
+    revocations: settingValue(settings, 'strictRevocations'),
+  }
+}
+
+/** Errors quote neither the contents of the file nor a value that is a private key instead of a path. */
+function readFile(settings: SettingsMap, key: string): { text: string; origin: string } | undefined {
+  const { value, origin = '' } = settings.get(key) ?? {}
+  if (typeof value !== 'string') return undefined
+  if (value.includes('hs-sec-')) throw new ConfigError(origin, `${key} must be the path of a file, not a private key`)
+  try {
+    return { text: readConfiguredFile(value), origin }
+  } catch (error) {
+    throw new ConfigError(origin, `the file cannot be read: ${errorMessage(error)}`)
+  }
+}
+
+function parseAllowList(text: string, origin: string): Record<string, string> {
+  const keys = new Map<string, string>()
+  for (const [index, line] of text.split('\n').entries()) {
+    if (/^\s*(?:#|$)/.test(line)) continue
+    const [, name = '', key] = /^(.*\S)\s+(hs-pub-\S+)$/.exec(line.trim()) ?? []
+    if (key === undefined) throw new ConfigError(origin, `line ${index + 1} must be a name and a public key`)
+    if (keys.has(name)) throw new ConfigError(origin, `line ${index + 1} repeats the name "${name}"`)
+    keys.set(name, key)
+  }
+  return Object.fromEntries(keys)
+}

@@ -1,0 +1,164 @@
+import { nearest, parseDuration } from '../text.ts'
+import type { Setting } from './settings.ts'
+
+/**
+ * An invalid configuration. The message gives the location, the problem and, where possible, a fix.
+ *
+ * @example
+ * if (error instanceof ConfigError) console.error(`invalid setting at ${error.origin}`)
+ */
+export class ConfigError extends Error {
+  readonly code = 'ERR_BAD_CONFIG'
+  /** The location of the invalid value: a flag, an environment variable, or `file:line`. */
+  readonly origin: string
+
+  constructor(origin: string, problem: string) {
+    super(`${origin}: ${problem}`)
+    this.name = 'ConfigError'
+    this.origin = origin
+  }
+}
+
+/** The value of a setting. Its shape depends on the setting's kind. */
+export type SettingValue =
+  | string
+  | boolean
+  | readonly string[]
+  | Readonly<Record<string, string>>
+  | Sections
+  | readonly SettingEntry[]
+
+/** The value of a `sections` setting: sections by name. */
+export type Sections = Readonly<Record<string, Section>>
+
+/** The settings of one section. */
+export type Section = Readonly<Record<string, string | Readonly<Record<string, string>>>>
+
+/** An item of an `entries` setting: a string, or a map of settings. That of a `documents` setting is `{ json, origin }`. */
+export type SettingEntry = string | Readonly<Record<string, string | readonly string[]>>
+
+/** A setting's value with its origin: a flag, an environment variable, or `file:line`. */
+export interface SourcedValue {
+  readonly value: SettingValue
+  readonly origin: string
+}
+
+/** Settings by key. */
+export type SettingsMap = ReadonlyMap<string, SourcedValue>
+
+/** Parses the values of a flag or an environment variable. @throws {ConfigError} */
+export function parseValue({ kind }: Setting, texts: readonly string[], origin: string): SettingValue {
+  if (kind === 'list' || kind === 'entries') return texts
+  if (kind === 'documents') return texts.map((json) => ({ json, origin }))
+  if (kind === 'map') return Object.fromEntries(texts.map((text) => parsePair(text, origin)))
+  if (kind === 'sections') return Object.fromEntries(texts.map((name) => [name, {}]))
+  const last = texts.at(-1) ?? ''
+  return kind === 'switch' ? parseSwitch(last, origin) : last
+}
+
+/** Splits a comma-separated list. */
+export function splitList(text: string): string[] {
+  return text
+    .split(',')
+    .map((part) => part.trim())
+    .filter((part) => part !== '')
+}
+
+/** Returns the error message for an unknown key, with a suggestion and the valid keys. */
+export function unknownKeyMessage(key: string, known: readonly string[]): string {
+  const guess = nearest(key, known)
+  return `unknown key "${key}"${guess === undefined ? '' : `; did you mean "${guess}"?`} Valid keys: ${known.join(', ')}`
+}
+
+function parsePair(text: string, origin: string): [string, string] {
+  const equals = text.indexOf('=')
+  if (equals < 1) throw new ConfigError(origin, `"${text}" is not KEY=VALUE`)
+  return [text.slice(0, equals), text.slice(equals + 1)]
+}
+
+/** Parses a boolean: true, yes, on or 1; false, no, off or 0. @throws {ConfigError} */
+export function parseSwitch(text: string, origin: string): boolean {
+  if (['true', 'yes', 'on', '1'].includes(text)) return true
+  if (['false', 'no', 'off', '0'].includes(text)) return false
+  throw new ConfigError(origin, `"${text}" must be true or false`)
+}
+
+/** Returns the value of a setting, or undefined if it is not set. */
+export function settingValue<T extends SettingValue>(settings: SettingsMap, key: string): T | undefined {
+  return settings.get(key)?.value as T | undefined
+}
+
+/** Returns the value of a setting that must be one of `known`, or undefined if it is not set. @throws {ConfigError} */
+export function oneOf<T extends string>(settings: SettingsMap, key: string, known: readonly T[]): T | undefined {
+  const sourced = settings.get(key)
+  if (sourced === undefined) return undefined
+  return (
+    known.find((candidate) => candidate === sourced.value) ?? rejectValue(sourced, key, sourced.value as string, known)
+  )
+}
+
+/** Like {@link oneOf}, for a list setting. @throws {ConfigError} */
+export function listOf<T extends string>(
+  settings: SettingsMap,
+  key: string,
+  known: readonly T[],
+): readonly T[] | undefined {
+  const sourced = settings.get(key)
+  const values = sourced?.value as readonly string[] | undefined
+  return values?.map(
+    (value) =>
+      known.find((candidate) => candidate === value) ?? rejectValue(sourced as SourcedValue, key, value, known),
+  )
+}
+
+function rejectValue({ origin }: SourcedValue, key: string, value: string, known: readonly string[]): never {
+  const guess = nearest(value, known) ?? known[0]
+  throw new ConfigError(
+    origin,
+    `${key} is ${JSON.stringify(value)}, but must be one of ${known.join(', ')}; did you mean "${guess}"?`,
+  )
+}
+
+/** Maps "off" to false. */
+export function parseOff(text: string | undefined): string | false | undefined {
+  return text === 'off' ? false : text
+}
+
+/** Returns the value of a numeric setting, or undefined if it is not set. @throws {ConfigError} */
+export function readNumber(settings: SettingsMap, key: string): unknown {
+  const setting = settings.get(key)
+  return coerceSettings(setting && { ...setting, value: { [key]: setting.value as string } }, { [key]: 0 })?.[key]
+}
+
+/**
+ * Converts each string in a map setting to the type of its default: number, boolean or string. A key that ends in
+ * `Ms` also accepts a duration such as `2s`.
+ */
+export function coerceSettings(
+  setting: SourcedValue | undefined,
+  defaults: object,
+): Record<string, number | boolean | string> | undefined {
+  if (setting === undefined) return undefined
+  const known = new Map<string, unknown>(Object.entries(defaults))
+  const read = ([key, text]: [string, string]): [string, number | boolean | string] => {
+    const example = known.get(key)
+    if (example === undefined) {
+      throw new ConfigError(
+        setting.origin,
+        `unknown setting "${key}"; did you mean "${nearest(key, [...known.keys()])}"?`,
+      )
+    }
+    if (typeof example === 'string') return [key, text]
+    if (typeof example === 'boolean') return [key, parseSwitch(text, `${setting.origin}: ${key}`)]
+    if (key.endsWith('Ms')) return [key, readDuration(key, text, setting.origin)]
+    if (typeof example === 'number' && text.trim() !== '' && Number.isFinite(Number(text))) return [key, Number(text)]
+    throw new ConfigError(setting.origin, `${key} is "${text}", but must be a number`)
+  }
+  return Object.fromEntries(Object.entries(setting.value as Readonly<Record<string, string>>).map(read))
+}
+
+function readDuration(key: string, text: string, origin: string): number {
+  const ms = parseDuration(text, 'ms')
+  if (ms !== undefined) return Number(ms.toPrecision(15)) // 1.1s is 1100, not 1100.0000000000002
+  throw new ConfigError(origin, `${key} is "${text}", but must be a number of milliseconds or a duration, such as 2s`)
+}

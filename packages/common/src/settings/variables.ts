@@ -1,0 +1,56 @@
+import { nearest } from '../text.ts'
+import type { Setting } from './settings.ts'
+import { parseValue, type SourcedValue, splitList } from './values.ts'
+
+/** Environment variables, such as `process.env`. */
+export type Environment = Readonly<Record<string, string | undefined>>
+
+/**
+ * Returns the name of a setting's environment variable.
+ *
+ * @example
+ * SETTINGS.map(variableName) // ['HEARSAY_NAME', 'HEARSAY_BIND', …]
+ */
+export function variableName({ key }: Setting): string {
+  return `HEARSAY_${key.replaceAll(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`
+}
+
+/** Parses the variables of the given settings. An empty variable counts as unset. @throws {ConfigError} */
+export function readVariables(settings: readonly Setting[], environment: Environment): [string, SourcedValue][] {
+  return settings.flatMap((setting): [string, SourcedValue][] => {
+    const origin = variableName(setting)
+    const text = environment[origin]
+    if (text === undefined || text === '') return []
+    return [[setting.key, { value: parseValue(setting, splitVariable(setting, text), origin), origin }]]
+  })
+}
+
+function splitVariable({ kind }: Setting, text: string): readonly string[] {
+  if (kind === 'entries' || kind === 'documents') return text.split('\n').filter((line) => line.trim() !== '') // entries may contain commas
+  return kind === 'text' || kind === 'switch' ? [text] : splitList(text)
+}
+
+/**
+ * Returns warnings for unknown `HEARSAY_*` variables. They are not errors, because Kubernetes injects variables such as
+ * HEARSAY_SERVICE_HOST for a service named hearsay.
+ */
+export function unknownVariableWarnings(variables: readonly string[], environment: Environment): string[] {
+  const known = [...variables, ...OTHER_VARIABLES]
+  return Object.keys(environment)
+    .filter((name) => name.startsWith('HEARSAY_') && !known.includes(name) && !/_(?:SERVICE|PORT)(?:_|$)/.test(name))
+    .map((name) => `unknown environment variable ${name}; did you mean ${nearest(name, known)}?`)
+}
+
+/** Variables that are read by the CLI client, the lab and the project's tests. */
+const OTHER_VARIABLES = [
+  'HEARSAY_DATA',
+  'HEARSAY_HTTP_ADDR',
+  'HEARSAY_HTTP_VERIFY',
+  'HEARSAY_FENCING_TOKEN',
+  'HEARSAY_LOCK_SESSION',
+  'HEARSAY_SEED',
+  'HEARSAY_SUITE',
+  'HEARSAY_PLANT_BUG',
+  'HEARSAY_REPLAY',
+  'HEARSAY_TRACE',
+]

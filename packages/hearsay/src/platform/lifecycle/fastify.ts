@@ -1,0 +1,61 @@
+/** hearsay/fastify: ties a node to the life of a Fastify application. */
+import type { FastifyInstance, FastifyPluginAsync } from 'fastify'
+import { checkValue } from 'hearsay-common'
+import { DEFAULT_LEAVE_TIMEOUT_MS, lifecycleOf } from '../../node/leave.ts'
+import { checkNode, createProbes, type ManagedNode, type ProbeOptions } from './probes.ts'
+import { closeClients, divertPeers, handleShutdown, type ShutdownOptions } from './shutdown.ts'
+
+/** Options for {@link fastifyHearsay}: a node, and the options of `createProbes()` and `handleShutdown()`. */
+export interface FastifyHearsayOptions extends ProbeOptions, Omit<ShutdownOptions, 'server'> {
+  readonly node: ManagedNode
+  /** Whether to shut down on SIGTERM and SIGINT. Turn it off if something else calls `app.close()`. Default: `true`. */
+  readonly signals?: boolean | undefined
+}
+
+/**
+ * A Fastify plugin that answers `GET /livez` and `GET /readyz`, shuts down on SIGTERM and SIGINT, and leaves the cluster on
+ * `app.close()`. Register it before other plugins, so that their `onClose` hooks can still use the node.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION`
+ * @example
+ * const app = (await import('fastify')).fastify()
+ * await app.register(fastifyHearsay, { node })
+ * await app.listen({ port: 8080 })
+ */
+export const fastifyHearsay: FastifyPluginAsync<FastifyHearsayOptions> = Object.assign(register, {
+  // What fastify-plugin sets: the hooks then belong to the application, instead of an encapsulated context.
+  [Symbol.for('skip-override')]: true,
+  [Symbol.for('plugin-meta')]: { name: 'hearsay', fastify: '5.x' },
+})
+
+async function register(app: FastifyInstance, options: FastifyHearsayOptions): Promise<void> {
+  const { node, waitFor, signals = true, ...shutdown } = options
+  checkNode('the option "node" of fastifyHearsay', node)
+  checkValue('signals', signals, 'boolean')
+  const { live, ready } = createProbes(node, { waitFor })
+  app.get('/livez', { logLevel: 'silent' }, async () => live())
+  app.get('/readyz', { logLevel: 'silent' }, async () => ready())
+
+  let isSignaled = false
+  const beforeLeave = async (): Promise<void> => {
+    isSignaled = true
+    try {
+      await shutdown.beforeLeave?.()
+    } finally {
+      await app.close()
+    }
+  }
+  if (signals) handleShutdown(node, { ...shutdown, server: app.server, beforeLeave })
+  app.addHook('preClose', async () => {
+    if (isSignaled) return
+    lifecycleOf(node).isStopping = true
+    await divertPeers(node, DEFAULT_LEAVE_TIMEOUT_MS / 2) // within Fastify's timeout for hooks
+    closeClients(node).catch((err: unknown) => app.log.error({ err }, 'closing socket.io failed'))
+  })
+  app.addHook('onClose', async () => {
+    if (isSignaled) return
+    await shutdown.beforeLeave?.()
+    await node.leave()
+    await shutdown.afterLeave?.()
+  })
+}

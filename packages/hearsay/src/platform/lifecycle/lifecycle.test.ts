@@ -1,0 +1,138 @@
+import { fastify } from 'fastify'
+import { afterEach, describe, expect, it, vi } from 'vitest'
+import { store } from '../../features/store/index.ts'
+import { virtualNetwork } from '../../testing/index.ts'
+import { fastifyHearsay } from './fastify.ts'
+import { optionsFromEnv } from './options-from-env.ts'
+import { createProbes } from './probes.ts'
+import { sharedNode } from './shared-node.ts'
+import { handleShutdown } from './shutdown.ts'
+
+afterEach(() => {
+  vi.restoreAllMocks()
+  vi.unstubAllEnvs()
+  Reflect.deleteProperty(globalThis, Symbol.for('hearsay.sharedNode'))
+})
+
+describe('optionsFromEnv()', () => {
+  it('returns only the options that are set', () => {
+    const lists = { HEARSAY_JOIN: 'a, b:7000', HEARSAY_TAGS: 'role=web', HEARSAY_SWIM: 'probeIntervalMs=2s' }
+    const values = {
+      HEARSAY_NAME: '',
+      HEARSAY_BIND: '[::]:7000',
+      HEARSAY_PORT_COUNT: '4',
+      HEARSAY_INSECURE_GOSSIP: 'yes',
+    }
+    expect(optionsFromEnv({ ...lists, ...values })).toStrictEqual({
+      ...{ join: ['a', 'b:7000'], tags: { role: 'web' }, swim: { probeIntervalMs: 2000 } },
+      ...{ bind: '[::]:7000', portCount: 4, insecure: true },
+    })
+  })
+
+  it.for([
+    ['HEARSAY_BIND', 'localhost:port', /port/],
+    ['HEARSAY_JOIN', 'a:99999', /port/],
+    ['HEARSAY_KEY', 'c2VjcmV0', /16, 24 or 32/],
+    ['HEARSAY_KEY_FILE', 'no-such-file', /cannot be read/],
+    ['HEARSAY_TAGS', 'web', /KEY=VALUE/],
+    ['HEARSAY_PROFILE', 'lam', /one of lan, wan, local/],
+    ['HEARSAY_PORT_COUNT', '0', /an integer from 1/],
+    ['HEARSAY_PARTITION', 'expected=many', /must be a number/],
+    ['HEARSAY_COMPRESS', 'maybe', /true or false/],
+  ] as const)('names %s and the expected form', ([name, value, form]) => {
+    const read = (): unknown => optionsFromEnv({ HEARSAY_NAME: 'a', [name]: value })
+    expect(read).toThrow(expect.objectContaining({ code: 'ERR_BAD_OPTION', option: name }))
+    expect(read).toThrow(new RegExp(`^${name}: (?!.*c2VjcmV0).*${form.source}`))
+  })
+
+  it('warns of a misspelled variable, but not of those that Kubernetes injects', () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    optionsFromEnv({ HEARSAY_JION: 'a', HEARSAY_PORT: 'tcp://10.0.0.1:7946', HEARSAY_SERVICE_HOST: '10.0.0.1' })
+    expect(warn.mock.calls).toEqual([
+      [expect.stringMatching(/HEARSAY_JION; did you mean HEARSAY_JOIN/), expect.anything()],
+    ])
+  })
+})
+
+describe('createProbes()', () => {
+  it('is ready from the catch-up of the node and its handles until the leave, and stays live', async () => {
+    const net = virtualNetwork({ plugins: [store()] })
+    const seed = await net.createNode({ name: 'seed' })
+    const node = await net.createNode({ join: seed.address })
+    let catchUp = (): void => {}
+    const flags = { name: 'flags', ready: () => new Promise<void>((resolve) => (catchUp = resolve)) }
+    const { live, ready } = createProbes(node, { waitFor: [flags] })
+    const seen = async (): Promise<unknown[]> => [live().status, ready().status, await ready().text()]
+    expect(await seen()).toEqual([200, 503, 'the node has not joined its cluster yet\n'])
+    await net.advance(5000)
+    expect(await seen()).toEqual([200, 503, '"flags" is not ready\n'])
+    catchUp()
+    net.crash(seed)
+    await net.advance(30_000)
+    expect(await seen()).toEqual([200, 200, 'ok\n'])
+    const leaving = node.leave()
+    expect(await seen()).toEqual([200, 503, 'the node is shutting down\n'])
+    await net.settle(leaving)
+    expect(live().status).toBe(200)
+  })
+
+  it('fails both probes if the node closes without a leave', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode()
+    const { live, ready } = createProbes(node)
+    await net.settle(node.close())
+    expect([live().status, ready().status]).toEqual([503, 503])
+  })
+})
+
+describe('handleShutdown()', () => {
+  it('refuses invalid options before it installs a handler', async () => {
+    const [node, listeners] = [await virtualNetwork().createNode(), process.listenerCount('SIGINT')]
+    expect(() => handleShutdown(node, { server: fastify() as never })).toThrow('must be an http.Server')
+    expect(() => handleShutdown(node, { delayMs: 20_000 })).toThrow('half of timeoutMs, which is 25000')
+    vi.stubEnv('pm_id', '0')
+    expect(() => handleShutdown(node, { delayMs: 1000 })).toThrow('half of timeoutMs, which is 1440')
+    expect(process.listenerCount('SIGINT')).toBe(listeners)
+  })
+})
+
+describe('fastifyHearsay', () => {
+  it('answers probes, and on close leaves after the later plugins and removes its signal handlers', async () => {
+    const [net, app, listeners] = [virtualNetwork(), fastify(), process.listenerCount('SIGINT')]
+    const node = await net.createNode()
+    const closedInHook: boolean[] = []
+    await app.register(fastifyHearsay, { node })
+    app.addHook('onClose', async () => void closedInHook.push(node.isClosed))
+    expect(await app.inject('/readyz')).toMatchObject({ statusCode: 200, body: 'ok\n' })
+    expect(process.listenerCount('SIGINT')).toBe(listeners + 1)
+    await net.settle(app.close())
+    expect([closedInHook, node.isClosed, process.listenerCount('SIGINT')]).toEqual([[false], true, listeners])
+  })
+})
+
+describe('sharedNode()', () => {
+  const evaluate = (version: number) =>
+    sharedNode({ bind: '127.0.0.1:0', serf: { leavePropagateMs: 1 } }, (node) => {
+      nodes.push(node)
+      if (version < 0) throw new Error('a typo')
+      return version
+    })
+  const nodes: { isClosed: boolean; close(): Promise<void> }[] = []
+  afterEach(() => Promise.all(nodes.splice(0).map((node) => node.close())))
+
+  it('starts on demand, and replaces the node at each evaluation, also after a failed one', async () => {
+    evaluate(0)
+    const first = evaluate(1)
+    expect([nodes.length, await first()]).toEqual([0, 1])
+    await expect(evaluate(-1)()).rejects.toThrow('a typo')
+    evaluate(2)
+    evaluate(3)
+    expect(await first()).toBe(3)
+    expect(nodes.map(({ isClosed }) => isClosed)).toEqual([true, true, true, false])
+  })
+
+  it('keeps the first node in production', async () => {
+    vi.stubEnv('NODE_ENV', 'production')
+    expect([await evaluate(1)(), await evaluate(2)(), nodes.length]).toEqual([1, 1, 1])
+  })
+})

@@ -1,0 +1,77 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { badOption, checkOptions, checkValue, withMethods } from 'hearsay-common'
+import type { WaitOptions } from 'hearsay-common/io'
+import type { BaseNode } from '../../node/base-node.ts'
+import { lifecycleOf } from '../../node/leave.ts'
+
+/** Options for {@link createProbes}. */
+export interface ProbeOptions {
+  /** The handles, such as stores and rings, that must be ready too before the process gets traffic. Default: none. */
+  readonly waitFor?: readonly { readonly name?: string; ready(options: WaitOptions): Promise<unknown> }[] | undefined
+}
+
+/** Answers health probes with 200, or with 503 and the reason as text. */
+export interface Probes {
+  /** Middleware for `node:http` and Express. It answers `/livez` and `/readyz`, and calls `next` for other paths. */
+  (request: IncomingMessage, response: ServerResponse, next: () => void): void
+  /** Fails if the node has closed other than by a leave, so that the process needs a restart. */
+  readonly live: () => Response
+  /** Fails until the node and the handles are ready, and from the start of a shutdown or a leave. */
+  readonly ready: () => Response
+}
+
+/** The part of a node that probes and a shutdown use. Every node has it. */
+export type ManagedNode = Pick<BaseNode, 'isClosed' | 'ready' | 'seedsTried' | 'members' | 'leave' | 'close'> & {
+  once(event: 'close', listener: () => void): unknown
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` */
+export function checkNode(caller: string, node: ManagedNode | undefined): void {
+  if (typeof node?.leave !== 'function') throw badOption(`${caller} needs a node: await createNode()`)
+}
+
+/**
+ * Creates the answers to liveness and readiness probes. A partition or a failed member fails neither probe, because that
+ * would take all replicas out of service at once.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION`
+ * @example
+ * import { createServer } from 'node:http'
+ * const probes = createProbes(node, { waitFor: [store] })
+ * createServer((request, response) => probes(request, response, () => response.end('hello'))).listen(8080)
+ */
+export function createProbes(node: ManagedNode, options: ProbeOptions = {}): Probes {
+  checkNode('createProbes()', node)
+  const { waitFor = [] } = checkOptions(options, { waitFor: 'array' })
+  for (const [index, handle] of waitFor.entries())
+    checkValue(`waitFor[${index}]`, handle, withMethods('a handle, such as await node.store(name)', 'ready'))
+  const lifecycle = lifecycleOf(node)
+  const pending = new Map<(typeof waitFor)[number], string>([[node, 'the node has not joined its cluster yet']])
+  for (const handle of waitFor) pending.set(handle, `"${handle.name ?? 'a handle'}" is not ready`)
+  for (const handle of pending.keys())
+    handle.ready({ timeoutMs: Infinity }).then(
+      () => pending.delete(handle),
+      () => {}, // a handle that has closed stays pending
+    )
+
+  const whyDead = (): string | undefined => (node.isClosed && !lifecycle.isStopping ? 'the node has closed' : undefined)
+  const whyUnready = (): string | undefined =>
+    lifecycle.isStopping ? 'the node is shutting down' : (whyDead() ?? pending.values().next().value)
+  const answer = (problem: string | undefined) =>
+    ({
+      status: problem === undefined ? 200 : 503,
+      headers: { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store' },
+      text: `${problem ?? 'ok'}\n`,
+    }) as const
+  const toResponse = ({ text, ...init }: ReturnType<typeof answer>): Response => new Response(text, init)
+  const middleware = (request: IncomingMessage, response: ServerResponse, next: () => void): void => {
+    const probe = /^\/(live|ready)z(?:\?|$)/.exec(request.url ?? '')?.[1]
+    if (probe === undefined) return next()
+    const { status, headers, text } = answer(probe === 'live' ? whyDead() : whyUnready())
+    response.writeHead(status, headers).end(text)
+  }
+  return Object.assign(middleware, {
+    live: () => toResponse(answer(whyDead())),
+    ready: () => toResponse(answer(whyUnready())),
+  })
+}

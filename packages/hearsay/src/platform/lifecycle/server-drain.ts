@@ -1,0 +1,100 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Server, Socket } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+
+/** The time in which a busy client sends its next request, or answers the closing handshake of a WebSocket. */
+const CLIENT_GRACE_MS = 250
+const POLL_MS = 10
+const REQUEST_CHANNEL = 'http.server.request.start'
+
+interface Exchange {
+  readonly server: Server
+  readonly request: IncomingMessage
+  readonly response: ServerResponse
+}
+
+/**
+ * Closes HTTP servers without failing a request. `server.close()` alone resets a keep-alive connection whose next request
+ * is on its way, and waits forever for WebSockets and for clients that keep sending.
+ */
+export class ServerDrain {
+  readonly #servers: Set<Server>
+  readonly #sockets = new Set<Socket>()
+  readonly #responses = new Set<ServerResponse>()
+  #isDraining = false
+
+  /** @param servers - If undefined, every HTTP server of the process is added when it gets a request. */
+  constructor(servers: readonly Server[] | undefined) {
+    this.#servers = new Set(servers)
+    if (servers === undefined) subscribe(REQUEST_CHANNEL, this.#onExchange)
+    for (const server of this.#servers)
+      server.on('connection', this.#onSocket).prependListener('request', this.#onRequest)
+  }
+
+  get isListening(): boolean {
+    return [...this.#servers].some((server) => server.listening)
+  }
+
+  /** Asks clients to close their connections after the next response, and gives the busy ones time for that. */
+  async endKeepAlive(signal: AbortSignal): Promise<void> {
+    this.#isDraining = true
+    this.#responses.forEach(closeAfter)
+    await this.#waitForSockets(signal)
+  }
+
+  /** Stops listening, and waits for the running requests. Returns how many had not finished when the signal was aborted. */
+  async close(signal: AbortSignal): Promise<number> {
+    for (const server of this.#servers) {
+      if (server.listening) server.close()
+      else server.once('listening', () => server.close())
+    }
+    do {
+      while (this.#responses.size > 0 && !signal.aborted) await sleep(POLL_MS)
+      await this.#waitForSockets(signal) // a connection that has just opened may still send a request
+    } while (this.#responses.size > 0 && !signal.aborted)
+    return this.#responses.size
+  }
+
+  /** Cuts the connections that remain after a short wait: WebSockets, event streams and unfinished requests. */
+  async destroy(signal: AbortSignal): Promise<void> {
+    await this.#waitForSockets(signal)
+    for (const socket of this.#sockets) socket.destroy()
+    await sleep(POLL_MS) // so that their `close` listeners can still use the node
+  }
+
+  /** Stops watching the servers. */
+  dispose(): void {
+    unsubscribe(REQUEST_CHANNEL, this.#onExchange)
+    for (const server of this.#servers) server.off('connection', this.#onSocket).off('request', this.#onRequest)
+  }
+
+  async #waitForSockets(signal: AbortSignal): Promise<void> {
+    for (let ms = 0; ms < CLIENT_GRACE_MS && this.#sockets.size > 0 && !signal.aborted; ms += POLL_MS)
+      await sleep(POLL_MS)
+  }
+
+  readonly #onExchange = (message: unknown): void => {
+    const { server, request, response } = message as Exchange
+    this.#servers.add(server)
+    this.#onRequest(request, response)
+  }
+
+  readonly #onSocket = (socket: Socket): void => {
+    if (!this.#sockets.has(socket)) this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)))
+  }
+
+  readonly #onRequest = (request: IncomingMessage, response: ServerResponse): void => {
+    if (request.httpVersionMajor === 1) this.#onSocket(request.socket)
+    if (this.#isDraining) closeAfter(response)
+    if (request.headers.accept === 'text/event-stream') return // it never ends, and its client reconnects
+    const track = (): void => void this.#responses.add(response.once('close', () => this.#responses.delete(response)))
+    if (response.socket === null)
+      response.once('socket', track) // pipelined: until then, it gets no `close` event
+    else track()
+  }
+}
+
+function closeAfter(response: ServerResponse): void {
+  if (!response.headersSent && response.req.httpVersionMajor === 1) response.setHeader('connection', 'close')
+}

@@ -1,0 +1,126 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { createNode } from 'hearsay'
+import { afterAll, describe, expect, it } from 'vitest'
+import { blocksOf } from '../docs/blocks.ts'
+import { freePorts } from '../support/free-ports.ts'
+import { onExit } from '../support/on-exit.ts'
+import { inProject } from '../support/project.ts'
+import { waitUntil } from '../support/wait-until.ts'
+import type { Report } from '../verify/check.ts'
+import { pack, Project } from './consumer/npm-project.ts'
+
+interface Framework {
+  /** Its heading in the guide. */
+  readonly name: string
+  readonly packages: readonly string[]
+  /** What the framework's generator would write. */
+  readonly files?: Readonly<Record<string, object>>
+  /** The arguments of `node` that start it in development mode. */
+  readonly dev: readonly string[]
+}
+
+const GUIDE = 'docs/guides/frameworks.md'
+const TYPESCRIPT = ['typescript@5.9.3', '@types/node@20.19.43']
+const NEST_OPTIONS = { experimentalDecorators: true, emitDecoratorMetadata: true, skipLibCheck: true, strict: true }
+const FRAMEWORKS: readonly Framework[] = [
+  {
+    name: 'Next.js',
+    packages: ['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1', '@types/react@19.3.4', ...TYPESCRIPT],
+    dev: ['node_modules/next/dist/bin/next', 'dev', '--hostname', '127.0.0.1'],
+  },
+  {
+    name: 'NestJS',
+    packages: [
+      '@nestjs/cli@11.0.24',
+      '@nestjs/common@11.2.14',
+      '@nestjs/core@11.2.14',
+      '@nestjs/platform-express@11.2.14',
+      'reflect-metadata@0.2.2',
+      'rxjs@7.8.2',
+      ...TYPESCRIPT,
+    ],
+    files: {
+      'tsconfig.json': { compilerOptions: { ...NEST_OPTIONS, module: 'nodenext', target: 'es2023', outDir: 'dist' } },
+    },
+    dev: ['node_modules/@nestjs/cli/bin/nest.js', 'start', '--watch'],
+  },
+  {
+    name: 'Hono',
+    packages: ['hono@4.13.28', '@hono/node-server@1.19.20'],
+    dev: ['--watch-path=server.mjs', 'server.mjs'],
+  },
+]
+
+const root = mkdtempSync(join(tmpdir(), 'hearsay-frameworks-'))
+const report = { progress() {} } as Partial<Report> as Report
+const { signal } = new AbortController()
+let tarballs: Promise<string[]> | undefined
+
+afterAll(() => rmSync(root, { recursive: true, force: true }))
+
+/** Returns the project, and the guide's files in it. */
+async function createProject({ name, packages, files = {} }: Framework): Promise<[Project, Map<string, string>]> {
+  const project = new Project(join(root, name.toLowerCase()), process.execPath, report, signal)
+  const sections = readFileSync(inProject(GUIDE), 'utf8').split('\n## ')
+  const blocks = blocksOf(GUIDE, sections.find((section) => section.startsWith(name)) ?? '')
+  const sources = new Map(blocks.map(({ code }) => [/^\/\/ (\S+)/.exec(code)?.[1] ?? '', code]))
+  for (const [file, code] of sources) {
+    mkdirSync(dirname(join(project.folder, file)), { recursive: true })
+    project.write(file, code)
+  }
+  for (const [file, json] of Object.entries(files)) project.write(file, JSON.stringify(json))
+  await project.install(
+    ...(await (tarballs ??= pack(['hearsay'], join(root, 'tarballs'), report, signal))),
+    ...packages,
+  )
+  return [project, sources]
+}
+
+describe.concurrent('a project made from the guide to frameworks', () => {
+  it.for(FRAMEWORKS)('has one node with the newest code after three edits: $name', async (framework, context) => {
+    const [project, sources] = await createProject(framework)
+    const [file, code] = [...sources].find(([, source]) => source.includes("'hello'")) as [string, string]
+    const seed = await createNode({ name: 'seed', bind: '127.0.0.1:0' })
+    const [port, gossipPort] = await freePorts(2)
+    const env = {
+      ...{ PATH: process.env['PATH'], PORT: String(port), NEXT_TELEMETRY_DISABLED: '1' },
+      ...{ HEARSAY_JOIN: seed.address, HEARSAY_BIND: `127.0.0.1:${gossipPort}` },
+    }
+    const child = spawn(process.execPath, framework.dev, { cwd: project.folder, env, detached: true })
+    const closed = once(child, 'close')
+    const kill = (): void => void (child.stdout.closed || process.kill(-(child.pid as number), 'SIGKILL'))
+    onExit(kill)
+    context.onTestFinished(async () => void (await Promise.all([kill(), closed, seed.close()])))
+    let output = ''
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text))
+
+    const isReady = (): Promise<boolean> =>
+      fetch(`http://127.0.0.1:${port}/readyz`).then(
+        async (response) => (await response.text()) === 'ok\n',
+        () => false,
+      )
+    const greetings = async (): Promise<string> => {
+      const running = seed.members().filter(({ self, status }) => !self && status !== 'left')
+      const answers = running.map(({ name }) => seed.request(name, 'greet', '', { codec: 'text' }).catch(String))
+      return (await Promise.all(answers)).join()
+    }
+    const failed: string[] = []
+    seed.on('fail', ({ name }) => failed.push(name))
+    for (const greeting of ['hello', 'edit 1', 'edit 2', 'edit 3']) {
+      if (greeting !== 'hello') project.write(file, code.replace("'hello'", `'${greeting}'`))
+      await waitUntil(
+        `the only node says ${greeting}`,
+        async () => (await isReady()) && (await greetings()) === greeting,
+        {
+          everyMs: 200,
+          seen: async () => [await greetings(), output.slice(-3000)],
+        },
+      )
+    }
+    expect(failed).toEqual([])
+  })
+})
