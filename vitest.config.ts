@@ -119,7 +119,7 @@ export function project(test: NonNullable<TestProjectInlineConfiguration['test']
   }
 }
 
-const UNIT = ['{packages/*/src,test,tools}/**/*.test.ts', 'test/verify/simulation/*.ts']
+const UNIT = ['{packages/*/src,examples,test,tools}/**/*.test.ts', 'test/verify/simulation/*.ts']
 
 const config: ViteUserConfig = defineConfig({
   test: {

@@ -8,10 +8,6 @@ it.concurrent.each([
   ['graphql-subscriptions', '{"data":{"posted":{"text":"Hello"}}}\n'],
   ['grpc', 'calls reach a and b\nafter a has left, calls reach b and b\n'],
   ['sharded-counters', 'v2-a has replaced v1-a\nv2-b has replaced v1-b\nviews lost: 0\n'],
-  [
-    'scheduler',
-    'first sends the reports\nsecond has joined\nfirst sends the reports\nfirst has crashed\nsecond sends the reports\n',
-  ],
 ])('examples/%s prints its result and exits', async (name, stdout) => {
   const script = builtScript(`examples/${name}/main.js`)
   expect(await promisify(execFile)(process.execPath, [script], { timeout: 120_000 })).toEqual({ stdout, stderr: '' })

@@ -279,7 +279,6 @@ test_example_programs() {
   block examples/bentocache/README.md
   block examples/graphql-subscriptions/README.md
   block examples/grpc/README.md
-  block examples/scheduler/README.md
   block examples/sharded-counters/README.md
 }
 

@@ -2,7 +2,7 @@ import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { type Answer, decode, encode } from 'dns-packet'
 
-/** A loopback DNS server that serves the records a test sets and returns NXDOMAIN for all other names. */
+/** A DNS server that serves the records a test sets and returns NXDOMAIN for all other names. */
 export class DnsServer implements AsyncDisposable {
   /** The answer records, by name. */
   readonly records: Map<string, readonly Answer[]> = new Map()
@@ -13,9 +13,9 @@ export class DnsServer implements AsyncDisposable {
     socket.on('message', (message, { address, port }) => socket.send(this.#respond(message), port, address))
   }
 
-  static async start(port = 0): Promise<DnsServer> {
-    const socket = createSocket('udp4')
-    socket.bind(port, '127.0.0.1')
+  static async start(port = 0, host = '127.0.0.1'): Promise<DnsServer> {
+    const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4')
+    socket.bind(port, host)
     await once(socket, 'listening')
     return new DnsServer(socket)
   }

@@ -1,0 +1,45 @@
+# First: kubectl create secret generic shop --from-literal=key=$(openssl rand -base64 32)
+apiVersion: v1
+kind: Service
+metadata: { name: shop-gossip }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true # or the first pods cannot find each other
+  selector: { app: shop }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: shop }
+spec:
+  replicas: 3
+  strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } }
+  selector: { matchLabels: { app: shop } }
+  template:
+    metadata: { labels: { app: shop } }
+    spec:
+      terminationGracePeriodSeconds: 30
+      containers:
+        - name: shop
+          image: shop
+          env:
+            - { name: HEARSAY_BIND, value: '0.0.0.0:7946' }
+            - { name: HEARSAY_JOIN, value: shop-gossip }
+            - { name: HEARSAY_KEY, valueFrom: { secretKeyRef: { name: shop, key: key } } }
+            - { name: SHUTDOWN_DELAY_MS, value: '5000' }
+          startupProbe: { httpGet: { path: /livez, port: 3000 }, periodSeconds: 1, failureThreshold: 90 }
+          livenessProbe: { httpGet: { path: /livez, port: 3000 } }
+          readinessProbe: { httpGet: { path: /readyz, port: 3000 } }
+---
+apiVersion: v1
+kind: Service
+metadata: { name: shop }
+spec:
+  selector: { app: shop }
+  ports: [{ port: 80, targetPort: 3000 }]
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: shop }
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: shop } }

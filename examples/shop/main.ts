@@ -1,0 +1,28 @@
+import { sdk } from './telemetry.ts'
+import { createNode, optionsFromEnv } from 'hearsay'
+import { fastifyHearsay } from 'hearsay/fastify'
+import { openTelemetry } from 'hearsay/opentelemetry'
+import { prometheus } from 'hearsay/prom-client'
+import { pino } from 'pino'
+import { collectDefaultMetrics, register } from 'prom-client'
+import { createApp } from './app.ts'
+import { config } from './config.ts'
+import { openShop, SHOP_PLUGINS } from './shop.ts'
+
+const logger = pino()
+const node = await createNode({
+  ...optionsFromEnv(),
+  logger,
+  plugins: [...SHOP_PLUGINS, openTelemetry(), prometheus()],
+})
+const shop = await openShop(node, { ...config, logger })
+const app = createApp(node, shop, logger)
+
+collectDefaultMetrics()
+app.get('/metrics', () => register.metrics())
+// Adds /livez and /readyz, and shuts down on SIGTERM and SIGINT.
+await app.register(fastifyHearsay, { node, delayMs: config.shutdownDelayMs, afterLeave: () => sdk.shutdown() })
+
+// PM2 and Docker Compose send requests to any process that listens, so listen only when the state has arrived.
+await shop.ready()
+await app.listen(config.listen)
