@@ -35,11 +35,8 @@ export const check: Check = {
     try {
       const project = new Project(join(folder, 'shop'), process.execPath, report, signal)
       cpSync(inProject('examples/shop'), project.folder, { recursive: true })
-      await project.install(
-        '--ignore-scripts',
-        PM2,
-        ...(await pack(['hearsay'], join(folder, 'packed'), report, signal)),
-      )
+      const tarballs = await pack(['hearsay'], join(folder, 'packed'), report, signal)
+      await project.run('npm', 'install', '--prefer-offline', '--ignore-scripts', '--no-audit', PM2, ...tarballs)
       await project.run('npm', 'run', 'build')
       const runLane = async (names: readonly string[]): Promise<void> => {
         for (const name of names) {

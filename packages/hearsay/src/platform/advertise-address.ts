@@ -14,6 +14,21 @@ const LINK_LOCAL = /^(?:fe[89ab].:|169\.254\.)/i
 const LOOKUP_TIMEOUT_MS = 1000
 
 /**
+ * Resolves the host name in an `advertise` option, to an address of a family that `bind` accepts.
+ *
+ * @throws {HearsayError} `ERR_BAD_ADDRESS` if there is none.
+ */
+export async function resolveAdvertiseAddress(bind: HostPort, { host, port }: HostPort): Promise<HostPort> {
+  if (parseIp(host) !== undefined) return { host, port }
+  const found = await lookUpHost(host).catch(() => [])
+  const ofBindFamily = found.find((address) => isIPv6(address) === isIPv6(bind.host))
+  const address = ofBindFamily ?? (bind.host === '::' ? found[0] : undefined)
+  if (address !== undefined) return { host: address, port }
+  const problem = `advertise "${host}" does not resolve to an address at which bind "${bind.host}" can be reached`
+  throw new HearsayError('ERR_BAD_ADDRESS', `${problem}: check the name, or use an IP address`)
+}
+
+/**
  * Returns the address that a node advertises by default. For a wildcard `bind`, that is the address from which the
  * machine reaches a seed, or else the one with the default route.
  *

@@ -235,6 +235,11 @@ describe('the node API', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([])
   })
 
+  it('resolves a host name in advertise', async () => {
+    await using node = await createNode({ bind: '127.0.0.1:0', advertise: 'localhost' })
+    expect(node.address).toMatch(/^127\.0\.0\.1:[1-9]/)
+  })
+
   it('reports each kind of invalid input with its own error code', async () => {
     const a = await startNode('a')
     const cases: readonly (readonly [NodeOptions, string])[] = [
@@ -248,7 +253,7 @@ describe('the node API', () => {
       [{ join: 'nonsense:port' }, 'ERR_BAD_ADDRESS'],
       [{ tags: { big: 'x'.repeat(600) } }, 'ERR_TAGS_TOO_LARGE'],
       [{ advertise: '0.0.0.0:7946' }, 'ERR_NO_ADVERTISE'],
-      [{ advertise: 'web-1.example:7946' }, 'ERR_BAD_ADDRESS'],
+      [{ advertise: `${'x'.repeat(64)}.invalid` }, 'ERR_BAD_ADDRESS'], // too long for a query to be sent
       [{ tags: { count: 1 as unknown as string } }, 'ERR_BAD_OPTION'],
       [{ serf: { eventBuffer: 2.5 } }, 'ERR_BAD_OPTION'],
       [{ serf: { eventBuffer: 1e9 } }, 'ERR_BAD_OPTION'],

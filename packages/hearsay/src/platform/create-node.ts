@@ -6,7 +6,7 @@ import { setSha256 } from '../core/sha256.ts'
 import type { AnyPlugin, Plugin } from '../node/plugin.ts'
 import { startNode } from '../node/start-node.ts'
 import type { HearsayNode } from '../plugins/plan-node.ts'
-import { defaultAdvertiseAddress } from './advertise-address.ts'
+import { defaultAdvertiseAddress, resolveAdvertiseAddress } from './advertise-address.ts'
 import { nativeSha256 } from './node-crypto.ts'
 import { checkNodeOptions, type NodeOptions, planSocketNode } from './options.ts'
 import type { PacketFilter } from './packet-filter.ts'
@@ -72,7 +72,10 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
 ): Promise<HearsayNode<P>> {
   assertNotAborted(options.signal)
   const { plan, seeds, ...checked } = checkNodeOptions(options)
-  const sockets = { ...checked, advertise: checked.advertise ?? (await defaultAdvertiseAddress(checked.bind, seeds)) }
+  const advertise = await (checked.advertise === undefined
+    ? defaultAdvertiseAddress(checked.bind, seeds)
+    : resolveAdvertiseAddress(checked.bind, checked.advertise))
+  const sockets = { ...checked, advertise }
   setSha256(nativeSha256)
   setCrc32(crc32)
   const host = await SocketHost.open(sockets, plan.settings.swim.streamTimeoutMs, packetFilter)

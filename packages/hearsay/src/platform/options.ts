@@ -43,7 +43,7 @@ export interface SocketOptions {
   /**
    * The address at which other members reach this node. Default: `bind`. If that is `0.0.0.0` or `[::]`, the
    * default is the address of the interface that leads to the seeds, or else of the one with the default route. Set it
-   * explicitly behind NAT or a port mapping.
+   * explicitly behind NAT or a port mapping. A host name is resolved once, when the node starts.
    */
   readonly advertise?: string | undefined
   /**
