@@ -36,7 +36,6 @@ import type { StatusResponse } from './http/status-response.ts'
 import { toStoreLine } from './http/store-responses.ts'
 import { AgentKv } from './kv/agent-kv.ts'
 import { kvPeers } from './kv/kv-peers.ts'
-import { logEvents } from './log/log-events.ts'
 import { RecentLog } from './log/recent-log.ts'
 import { AgentMetrics } from './metrics/agent-metrics.ts'
 import { type AgentNode, type AgentOptions, toNodeOptions, type Reconfigurable, type ReloadResult } from './options.ts'
@@ -82,7 +81,6 @@ export class Agent implements AsyncDisposable {
   readonly #startedAt: number = performance.now()
   readonly #log: RecentLog
   readonly #unlock: () => Promise<void>
-  readonly #stopLog = new AbortController()
   #resolveClosed: () => void = () => {}
   #closing: Promise<void> | undefined
   #leaving: Promise<LeaveResult> | undefined
@@ -138,7 +136,6 @@ export class Agent implements AsyncDisposable {
     })
     this.#addConsulRoutes(this.#servers.consul)
     this.#kv = new AgentKv(node, this.#stores, this.strongStore, this.#servers.consul)
-    logEvents(node, log, this.#stopLog.signal)
     void this.#closeWithNode()
   }
 
@@ -412,7 +409,6 @@ export class Agent implements AsyncDisposable {
       this.services.close(this.#leaving && (isAnnounced ? graceMs : 0)),
     ])
     await this.#unlock()
-    this.#stopLog.abort()
     this.#resolveClosed()
   }
 }

@@ -26,6 +26,10 @@ export type { HearsayNode, NodeEvent, NodeEvents, NodeStats } from './plugins/pl
 export type { Finding } from './transport/ports.ts'
 export type { Storm } from './transport/storm-api.ts'
 
+// Tracing
+export type { TraceContext } from './core/trace-context.ts'
+export type { Operations } from './plugin-api/operations.ts'
+
 // Errors and warnings
 export { HearsayError, type HearsayErrorCode, type NodeWarning } from 'hearsay-common'
 export { PlainValueError } from './codec/plain-value.ts'

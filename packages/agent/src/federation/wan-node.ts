@@ -68,8 +68,6 @@ export async function startWanNode(
       throw inWanPool(error)
     },
   )
-  for (const type of ['join', 'leave', 'fail'] as const)
-    node.on(type, ({ name, address }) => logger.info({ member: name, address }, `gateway ${type}`))
   return node
 }
 

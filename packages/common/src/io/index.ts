@@ -1,4 +1,5 @@
 // Helpers for promises, signals and files, which also run in a browser and in virtual time.
+export * from './async-context.ts'
 export * from './bounded-stream.ts'
 export * from './file-chunks.ts'
 export * from './file-system.ts'

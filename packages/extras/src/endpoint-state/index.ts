@@ -1,4 +1,3 @@
-import { EventEmitter } from 'events'
 import {
   checkedPayload,
   checkOptions,
@@ -11,7 +10,7 @@ import {
   invalidOption,
   sameBytes,
 } from 'hearsay-common'
-import { type BoundedStreamOptions, safely } from 'hearsay-common/io'
+import { type BoundedStreamOptions, ContextEmitter, safely } from 'hearsay-common/io'
 import type { PeerId } from 'hearsay/core'
 import {
   type Context,
@@ -138,7 +137,7 @@ export function endpointState(options: EndpointStateOptions = {}): Plugin<Endpoi
  * @example
  * node.endpointState.on('change', ({ member, key }) => console.log(`${member} changed ${key}`))
  */
-export class EndpointState extends EventEmitter<EndpointStateEvents> {
+export class EndpointState extends ContextEmitter<EndpointStateEvents> {
   readonly #context: Context
   readonly #mounted: MountedProtocol<EndpointGossip, EndpointEvent>
   readonly #options: EndpointGossipOptions

@@ -1,4 +1,5 @@
 import { encodeUtf8 } from 'hearsay-common'
+import { bindCallbacks } from 'hearsay-common/io'
 import type { PeerId } from 'hearsay/core'
 import { ConnectionEnv, guarded, memberOf, type Plugin } from 'hearsay/plugin-api'
 import { type GossipsubPluginOptions, gossipsubSettings } from './options.ts'
@@ -43,7 +44,7 @@ export interface GossipsubApi {
  */
 export function gossipsub(options: GossipsubPluginOptions = {}): Plugin<GossipsubApi, never, GossipsubStats> {
   const settings = gossipsubSettings(options)
-  const { memberScore } = options
+  const { memberScore } = bindCallbacks(options)
   return {
     name: 'gossipsub',
     setup(context) {

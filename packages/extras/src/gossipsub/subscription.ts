@@ -1,6 +1,6 @@
 import type { Codec, CodecOption, Verdict } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
-import type { BoundedStreamOptions } from 'hearsay-common/io'
+import { bindCallbacks, type BoundedStreamOptions } from 'hearsay-common/io'
 import {
   type Context,
   decodeValue,
@@ -76,7 +76,7 @@ export class GossipsubSubscription<T = Uint8Array>
 
   /** @internal Use `node.gossipsub.subscribe()`. */
   constructor(context: Context, topic: string, options: GossipsubSubscribeOptions<T>, onClose: () => void) {
-    const { validate, signal } = options
+    const { validate, signal } = bindCallbacks(options)
     const codec = resolveCodec(options.codec) as Codec<T>
     super(context, 'gossipsub topic', topic, signal)
     this.validate =

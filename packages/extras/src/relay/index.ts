@@ -1,3 +1,4 @@
+import { bindCallbacks } from 'hearsay-common/io'
 import { type PeerId, sha256 } from 'hearsay/core'
 import {
   ConnectionEnv,
@@ -53,7 +54,7 @@ const OVERLAY = { activeSize: 8, maxShuffleIntervalMs: 600_000 }
  */
 export function relay(options: RelayPluginOptions = {}): Plugin<RelayApi, never, RelayStats> {
   const settings = relaySettings(options)
-  const { validate, validateBatch, validateBatchItems } = options
+  const { validate, validateBatch, validateBatchItems } = bindCallbacks(options)
   return {
     name: 'relay',
     setup(context) {

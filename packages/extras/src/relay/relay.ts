@@ -1,6 +1,5 @@
-import { EventEmitter } from 'events'
 import { badOption, checkedPayload, copyPayload, HearsayError } from 'hearsay-common'
-import { type BoundedStreamOptions, safely, type WaitOptions } from 'hearsay-common/io'
+import { type BoundedStreamOptions, ContextEmitter, safely, type WaitOptions } from 'hearsay-common/io'
 import type { DeliveredEvent } from 'hearsay/core'
 import {
   BestEffortDrain,
@@ -52,7 +51,7 @@ export interface RelayEvents {
  * @example
  * node.relay.on('item', ({ id }) => console.log(id))
  */
-export class Relay extends EventEmitter<RelayEvents> {
+export class Relay extends ContextEmitter<RelayEvents> {
   readonly #context: Context
   readonly #items: MountedProtocol<StemRelay, DeliveredEvent>
   readonly #batches: MountedProtocol<BatchRelay, BatchEvent>

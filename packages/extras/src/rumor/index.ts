@@ -1,7 +1,6 @@
-import { EventEmitter } from 'events'
 import type { Member } from 'hearsay'
 import { checkedPayload, checkOptions, integers, numbers, typesOf } from 'hearsay-common'
-import { type BoundedStreamOptions, safely, type WaitOptions } from 'hearsay-common/io'
+import { bindCallbacks, type BoundedStreamOptions, ContextEmitter, safely, type WaitOptions } from 'hearsay-common/io'
 import type { DeliveredEvent, PeerId } from 'hearsay/core'
 import {
   BestEffortDrain,
@@ -82,7 +81,7 @@ export function rumor(options: RumorPluginOptions = {}): Plugin<RumorApi, never,
   const callbacks = { weight: 'function', forward: 'function' } as const
   const limits = { uniformShare: numbers(0, 1), maxPayloadBytes: integers(1, MAX_RUMOR_BYTES) }
   checkOptions(options, { ...typesOf(RUMOR_DEFAULTS), ...callbacks, ...limits }, 'rumor')
-  const { weight, forward = () => true, uniformShare: floor = 0.2, ...overrides } = options
+  const { weight, forward = () => true, uniformShare: floor = 0.2, ...overrides } = bindCallbacks(options)
   const settings = rumorOptions(overrides)
   return {
     name: 'rumor',
@@ -114,7 +113,7 @@ export function rumor(options: RumorPluginOptions = {}): Plugin<RumorApi, never,
  * @example
  * for await (const { payload } of node.rumor) console.log(payload.length)
  */
-export class Rumors extends EventEmitter<RumorEvents> implements AsyncIterable<ReceivedRumor> {
+export class Rumors extends ContextEmitter<RumorEvents> implements AsyncIterable<ReceivedRumor> {
   readonly #context: PluginContext<never, RumorStats>
   readonly #mounted: MountedProtocol<Rumor, DeliveredEvent>
   readonly #options: RumorOptions

@@ -185,7 +185,7 @@ export interface BaseNodeOptions {
   /** Closes the node, without a graceful leave, when aborted. */
   readonly signal?: AbortSignal | undefined
   /**
-   * Receives the node's warnings. Default: no logging, except that on Node.js a node without a `warning` listener passes
+   * Receives one line for each change of membership, handoff and warning. Default: no logging, except that on Node.js a node without a `warning` listener passes
    * the reason why it cannot join to `process.emitWarning()`.
    */
   readonly logger?: Logger | undefined

@@ -1,4 +1,5 @@
 import { Fifo } from 'hearsay-common'
+import { detached } from 'hearsay-common/io'
 import type { Channel, Env, PeerId, TimerId } from '../core/env.ts'
 import type { LayerEvent } from '../core/event.ts'
 import type { Layer } from '../core/layer.ts'
@@ -126,6 +127,11 @@ export class Layers implements Env {
   #deliver(): void {
     if (this.#isDelivering || this.#queue.length === 0) return
     this.#isDelivering = true
+    detached(this.#deliverAll) // the queue may hold more than what the caller has caused
+    this.#isDelivering = false
+  }
+
+  readonly #deliverAll = (): void => {
     while (this.#queue.length > 0) {
       const handlers = this.#queue.shift() as readonly Handler[]
       const event = this.#queue.shift() as LayerEvent
@@ -137,7 +143,6 @@ export class Layers implements Env {
         }
       }
     }
-    this.#isDelivering = false
   }
 }
 

@@ -82,6 +82,9 @@ export interface PluginEvent {
   readonly type: string
 }
 
+/** The events of a plugin. */
+export type EventOf<P> = P extends Plugin<object, infer E, infer _> ? (PluginEvent extends E ? never : E) : never
+
 /** Everything that a plugin can use. Mount layers and register hooks during `setup`; the rest works at any time. */
 export interface PluginContext<E extends PluginEvent = never, Stats extends object = object> {
   /** The node, without the additions of plugins. */

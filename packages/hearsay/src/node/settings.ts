@@ -10,6 +10,7 @@ import {
   STRINGS,
   utf8Length,
   withDefaults,
+  withMethods,
 } from 'hearsay-common'
 import { encodeTags } from '../codec/index.ts'
 import { MAX_DATAGRAM_BYTES } from '../codec/packet-codec.ts'
@@ -76,7 +77,13 @@ export const BASE_OPTION_RULES: Rules<BaseNodeOptions> = {
   maxDatagramBytes: integers(MIN_DATAGRAM_BYTES, MAX_DATAGRAM_BYTES),
   strict: 'object',
   signal: SIGNAL,
-  logger: 'object',
+  logger: withMethods(
+    'a logger such as pino or console, with debug(), info(), warn() and error()',
+    'debug',
+    'info',
+    'warn',
+    'error',
+  ),
 }
 
 /**

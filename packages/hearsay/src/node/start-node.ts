@@ -1,4 +1,3 @@
-import { EventEmitter } from 'events'
 import {
   assertNotAborted,
   badOption,
@@ -11,7 +10,7 @@ import {
   parseAddress,
   WAIT_RULES,
 } from 'hearsay-common'
-import { awaitReady, READY_RULES, safely, Waiters, type WaitOptions } from 'hearsay-common/io'
+import { awaitReady, ContextEmitter, detached, READY_RULES, safely, Waiters, type WaitOptions } from 'hearsay-common/io'
 import { Addresses } from '../codec/memberlist/addresses.ts'
 import type { Env, PeerId } from '../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../core/event.ts'
@@ -72,11 +71,11 @@ export interface NodePlan {
  * @throws {HearsayError} `ERR_ABORTED`, or any error from a plugin's `setup` or start hook.
  */
 export function startNode(host: NodeHost, plan: NodePlan): Promise<BaseNode> {
-  return HearsayNode.start(host, plan)
+  return detached(() => HearsayNode.start(host, plan))
 }
 
 /** The kernel: a node's lifecycle and membership. Plugins add everything else. */
-class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
+class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
   readonly #host: NodeHost
   readonly #settings: NodeSettings
   readonly #instance: number
@@ -301,12 +300,12 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   async leave(options: LeaveOptions = {}): Promise<LeaveResult> {
     checkOptions(options, WAIT_RULES)
     lifecycleOf(this).isStopping = true
-    this.#leaving ??= this.#leave(options)
+    this.#leaving ??= detached(() => this.#leave(options))
     return this.#leaving
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#close()
+    this.#closing ??= detached(() => this.#close())
     return this.#closing
   }
 
@@ -343,6 +342,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     const unconfirmed = this.isClosed ? [] : await this.#plugins.leave(options) // a plugin may need a join that is still in progress
     this.#rejoiner.stop()
     if (this.#closing === undefined) {
+      safely(() => this.#settings.logger?.info({ unconfirmed: unconfirmed.length }, 'handover finished'))
       await new Promise<void>((resolve) => {
         this.#resolveLeft = resolve
         this.#host.schedule(LEAVE_TIMEOUT_MS, resolve)

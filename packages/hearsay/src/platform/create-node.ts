@@ -1,6 +1,7 @@
 import { networkInterfaces } from 'node:os'
 import { crc32 } from 'node:zlib'
 import { assertNotAborted, isLoopback, type NodeWarning, parseAddress, parseIp } from 'hearsay-common'
+import { detached } from 'hearsay-common/io'
 import { setCrc32 } from '../codec/index.ts'
 import { setSha256 } from '../core/sha256.ts'
 import type { AnyPlugin, Plugin } from '../node/plugin.ts'
@@ -78,7 +79,7 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   const sockets = { ...checked, advertise }
   setSha256(nativeSha256)
   setCrc32(crc32)
-  const host = await SocketHost.open(sockets, plan.settings.swim.streamTimeoutMs, packetFilter)
+  const host = await detached(() => SocketHost.open(sockets, plan.settings.swim.streamTimeoutMs, packetFilter))
   const address = host.network.book.describe(host.network.self)
   const firstPort = sockets.advertise.port || sockets.bind.port
   const own = sockets.portCount > 1 ? replicaOptions(options, firstPort, address, seeds) : options

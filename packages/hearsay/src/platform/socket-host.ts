@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks'
 import { Rng } from 'hearsay-common'
-import type { FileSystem } from 'hearsay-common/io'
+import { detached, type FileSystem } from 'hearsay-common/io'
 import { NODE_FILES } from 'hearsay-common/node'
 import type { TimerId } from '../core/env.ts'
 import type { ClosableStorage, HostCrypto, NodeHost, TimerTarget } from '../host/host.ts'
@@ -14,7 +14,7 @@ import { SocketNetwork } from './socket-network.ts'
 import { LmdbStorage } from './storage/lmdb-storage.ts'
 import { MAX_DELAY_MS, TimerDriver } from './timer-driver.ts'
 
-/** Runs a node on Node.js, with real sockets, timers and files. */
+/** Runs a node on Node.js, with real sockets, timers and files. They belong to no caller's asynchronous context. */
 export class SocketHost implements NodeHost {
   readonly network: Network
   readonly crypto: HostCrypto = new NodeCrypto()
@@ -85,7 +85,7 @@ export class SocketHost implements NodeHost {
       this.#timers.delete(timer)
       this.#driver.handleInput(action)
     }
-    const timer = setTimeout(fire, Math.min(MAX_DELAY_MS, Math.max(0, delayMs)))
+    const timer = detached(() => setTimeout(fire, Math.min(MAX_DELAY_MS, Math.max(0, delayMs))))
     this.#timers.add(timer)
     return () => {
       this.#timers.delete(timer)
@@ -94,12 +94,12 @@ export class SocketHost implements NodeHost {
   }
 
   defer(action: () => void): void {
-    setImmediate(() => this.#driver.handleInput(action))
+    detached(() => setImmediate(() => this.#driver.handleInput(action)))
   }
 
   /** All actions share one tick, because forwarding a message registers one per connection. */
   afterCallback(action: () => void): void {
-    if (this.#afterCallback.push(action) === 1) process.nextTick(this.#runAfterCallback)
+    if (this.#afterCallback.push(action) === 1) detached(() => process.nextTick(this.#runAfterCallback))
   }
 
   track<T>(work: Promise<T>): Promise<T> {
@@ -107,7 +107,7 @@ export class SocketHost implements NodeHost {
   }
 
   openStorage(path: string, onFailure: (error: Error) => void): Promise<ClosableStorage> {
-    return LmdbStorage.open(path, { onFailure })
+    return detached(() => LmdbStorage.open(path, { onFailure }))
   }
 
   seedSource(seed: string, defaultPort: number): SeedSource | undefined {

@@ -1,5 +1,6 @@
 import { connect, createServer, type Server, type Socket as NetSocket } from 'node:net'
 import { HearsayError, isLoopback, isUnspecified, parseIp } from 'hearsay-common'
+import { detached } from 'hearsay-common/io'
 import { bindError, certificateFindings, errorCode, socketShare } from 'hearsay-common/node'
 import { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
@@ -164,7 +165,9 @@ export class SocketNetwork implements Network {
     const { ip, port } = this.book.addressOf(to)
     const localAddress = sourceAddress(this.#bindHost, ip)
     const target = { host: this.book.hostOf(to), port, ...(localAddress !== undefined && { localAddress }) }
-    const socket = this.#tls?.connect(target, onReady) ?? connect({ ...target, allowHalfOpen: true }, onReady)
+    const socket = detached(
+      () => this.#tls?.connect(target, onReady) ?? connect({ ...target, allowHalfOpen: true }, onReady),
+    )
     this.#track(socket)
     if (this.#closing !== undefined) socket.destroy()
     return socket

@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks'
 import { TimerHeap } from 'hearsay-common'
-import { rethrowLater } from 'hearsay-common/io'
+import { detached, rethrowLater } from 'hearsay-common/io'
 import type { TimerId } from '../core/env.ts'
 import type { TimerTarget } from '../host/host.ts'
 
@@ -116,7 +116,7 @@ export class TimerDriver {
     this.#armedAt = this.#target === undefined ? Number.POSITIVE_INFINITY : dueAt
     if (this.#armedAt === Number.POSITIVE_INFINITY || this.#clock.isPaused) return
     const delayMs = Math.min(MAX_DELAY_MS, Math.max(0, dueAt - this.#clock.now()))
-    this.#osTimer = setTimeout(() => this.#onOsTimer(), delayMs)
+    this.#osTimer = detached(() => setTimeout(() => this.#onOsTimer(), delayMs))
   }
 
   #onOsTimer(): void {
@@ -132,7 +132,7 @@ export class TimerDriver {
     this.#unreportedLagMs = this.#clock.pauseAt(this.#reportedAt)
     this.#peakLagMs = Math.max(this.#unreportedLagMs, this.#peakLagMs)
     clearTimeout(this.#osTimer)
-    this.#drain(MAX_DRAIN_TURNS)
+    detached(() => this.#drain(MAX_DRAIN_TURNS))
   }
 
   #reportLag(): void {

@@ -1,4 +1,5 @@
 import { errorMessage } from 'hearsay-common'
+import { safely } from 'hearsay-common/io'
 import type { PeerId } from '../core/env.ts'
 import type { Member } from '../node/api.ts'
 import type { PluginContext, ProtocolPeers } from '../node/plugin.ts'
@@ -32,6 +33,11 @@ export function guarded<T>(context: Context, option: string, fallback: T, callba
  */
 export function warnOfCallback(context: Context, option: string, error: unknown): void {
   context.warn({ code: 'ERR_CALLBACK', message: `the ${option} function failed: ${errorMessage(error)}` })
+}
+
+/** Writes a line at the level `info`, if the node has a logger. */
+export function log({ settings: { logger } }: Pick<Context, 'settings'>, fields: object, message: string): void {
+  safely(() => logger?.info(fields, message))
 }
 
 /**

@@ -1,6 +1,15 @@
-import { EventEmitter } from 'events'
+import type { EventEmitter } from 'events'
 import { checkName, checkOptions, HearsayError, type NodeWarning, type Rules, WAIT_RULES } from 'hearsay-common'
-import { awaitReady, type ReadyCheck, safely, Waiters, type WaitOptions } from 'hearsay-common/io'
+import {
+  awaitReady,
+  bindContext,
+  ContextEmitter,
+  detached,
+  type ReadyCheck,
+  safely,
+  Waiters,
+  type WaitOptions,
+} from 'hearsay-common/io'
 import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type LeaveResult, type UnconfirmedState } from '../node/leave.ts'
 import type { Plugin } from '../node/plugin.ts'
 import type { Context } from './context.ts'
@@ -16,7 +25,7 @@ export interface HandleEvents {
 
 /**
  * What a node opens by name: a topic, a store, a ring and so on. All handles become ready, close and report problems in the
- * same way. A plugin extends this class to open handles of its own.
+ * same way. Their listeners run in the asynchronous context in which they were added. A plugin extends this class to open handles of its own.
  *
  * @example
  * await using orders = node.topic('orders')
@@ -24,7 +33,7 @@ export interface HandleEvents {
  * await orders.ready({ timeoutMs: 5000 })
  */
 export abstract class Handle<Events extends HandleEvents & Record<keyof Events, unknown[]> = HandleEvents>
-  extends EventEmitter<Events>
+  extends ContextEmitter<Events>
   implements AsyncDisposable
 {
   readonly name: string
@@ -84,7 +93,7 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
       // The promise must exist first, because releasing can call `close()` again.
       let settle: (result: Promise<LeaveResult>) => void = () => {}
       this.#closing = new Promise((resolve) => (settle = resolve))
-      settle(this.#release(options))
+      settle(detached(() => this.#release(options)))
     }
     return this.#closing
   }
@@ -180,7 +189,8 @@ export class HandlerHandle<Args extends unknown[], Result> extends Handle {
     handler: (...args: Args) => Result,
     register: (handler: (...args: Args) => Result) => () => void,
   ) {
-    const remove = register((...args) => this.#track(handler(...args))) // if it throws, the signal gets no listener
+    const bound = bindContext(handler)
+    const remove = register((...args) => this.#track(bound(...args))) // if it throws, the signal gets no listener
     super(context, kind, name, signal)
     this.#context = context
     this.#kind = kind

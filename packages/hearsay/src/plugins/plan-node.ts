@@ -3,7 +3,7 @@ import { badOption, checkOptions, type Rules } from 'hearsay-common'
 import type { BaseNodeEvent, BaseNodeEvents, BaseNodeOptions, BaseNodeStats } from '../node/api.ts'
 import type { BaseNode } from '../node/base-node.ts'
 import type { EventStream, EventStreamOptions } from '../node/event-stream.ts'
-import type { AnyPlugin, Plugin, PluginEvent } from '../node/plugin.ts'
+import type { AnyPlugin, EventOf, Plugin } from '../node/plugin.ts'
 import { BASE_OPTION_RULES, nodeSettings } from '../node/settings.ts'
 import type { NodePlan } from '../node/start-node.ts'
 import {
@@ -13,6 +13,7 @@ import {
   defaultPlugins,
   missingPlugins,
 } from './default-plugins.ts'
+import { eventLog } from './event-log.ts'
 
 /** The options of `createNode()` that apply on real sockets and in the virtual cluster alike. */
 export interface PortableNodeOptions<P extends readonly AnyPlugin[] = readonly AnyPlugin[]>
@@ -59,7 +60,6 @@ interface Observable<P extends readonly AnyPlugin[]> {
 
 type All<P extends readonly AnyPlugin[]> = DefaultPlugin | P[number]
 type ApiOf<P> = P extends { readonly isInternal: true } ? never : P extends AnyPlugin ? ReturnType<P['setup']> : never
-type EventOf<P> = P extends Plugin<object, infer E, infer _> ? (PluginEvent extends E ? never : E) : never
 type StatsOf<P> = P extends Plugin<object, infer _, infer Stats> ? Stats : never
 type ListenersOf<P> = {
   [T in keyof BaseNodeEvents | EventOf<P>['type']]: T extends keyof BaseNodeEvents
@@ -90,7 +90,8 @@ export function planNode(
   if (settings.strict !== undefined && settings.dialect !== 'serf')
     throw badOption(`strict mode is for clusters of hearsay nodes only: remove dialect "${settings.dialect}"`)
   const defaults = defaultPlugins(options)
-  const plugins = [...defaults, ...checkPlugins(options.plugins ?? [], defaults), missingPlugins]
+  const log = settings.logger === undefined ? [] : [eventLog(settings.logger)]
+  const plugins = [...log, ...defaults, ...checkPlugins(options.plugins ?? [], defaults), missingPlugins]
   return { settings: { ...settings, keys }, plugins }
 }
 

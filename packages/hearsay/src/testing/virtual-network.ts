@@ -1,4 +1,5 @@
 import { assertNotAborted, atLeast, choices, finite, hashText, HearsayError, integer, type Rules } from 'hearsay-common'
+import { bindContext } from 'hearsay-common/io'
 import type { Env } from '../core/env.ts'
 import type { BaseNode } from '../node/base-node.ts'
 import { type KeyPair, newCertificate, newKeyPair, type StrictOptions } from '../node/identity.ts'
@@ -391,10 +392,7 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
    * const cancel = net.setTimeout(() => a.sendEvent('deploy'), 5000)
    */
   setTimeout(action: () => void, delayMs: number): () => void {
-    // like a real timer, it keeps the caller's asynchronous context, which browsers do not have
-    const hooks = globalThis.process?.getBuiltinModule?.('async_hooks')
-    const scope = hooks && new hooks.AsyncResource('VirtualTimeout')
-    return this.#sim.after(delayMs, scope === undefined ? action : () => scope.runInAsyncScope(action))
+    return this.#sim.after(delayMs, bindContext(action)) // like a real timer
   }
 
   /**

@@ -1,7 +1,6 @@
-import { EventEmitter } from 'events'
 import type { PubSubEngine } from 'graphql-subscriptions'
 import { badOption, checkOptions, checkString, choices, HearsayError, isUint8Array, numbers } from 'hearsay-common'
-import { safely } from 'hearsay-common/io'
+import { bindContext, ContextEmitter, detached, safely } from 'hearsay-common/io'
 import type { TopicsApi, Topic, TopicGap, TopicMessage } from '../../features/topics/index.ts'
 import { checkNode } from '../../plugin-api/check-node.ts'
 import { type Codec, CODEC, type CodecOption, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
@@ -67,7 +66,7 @@ const ENVELOPE: Codec<Envelope> = {
  * await engine.publish('POST_ADDED', { postAdded: { title: 'Hello', at: new Date() } })
  */
 export class HearsayPubSub<Events extends object = Record<string, unknown>>
-  extends EventEmitter<HearsayPubSubEvents>
+  extends ContextEmitter<HearsayPubSubEvents>
   implements PubSubEngine
 {
   readonly #openTopic: () => Topic<Envelope>
@@ -122,7 +121,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
     onMessage: (payload: Events[K]) => void,
   ): Promise<number> {
     if (typeof onMessage !== 'function') throw badOption('onMessage must be a function')
-    const deliver = (payload: unknown): void => safely(() => onMessage(payload as Events[K]))
+    const deliver = bindContext((payload: unknown): void => safely(() => onMessage(payload as Events[K])))
     return this.#add({ triggers: [checkString('a trigger', trigger)], deliver })
   }
 
@@ -161,7 +160,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
   }
 
   #add(subscriber: Subscriber): number {
-    this.#receiver ??= this.#openReceiver()
+    this.#receiver ??= detached(() => this.#openReceiver())
     this.#byId.set(++this.#lastId, subscriber)
     for (const trigger of subscriber.triggers)
       this.#byTrigger.set(trigger, (this.#byTrigger.get(trigger) ?? new Set<Subscriber>()).add(subscriber))

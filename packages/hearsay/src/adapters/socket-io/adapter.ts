@@ -1,5 +1,5 @@
 import { errorMessage, HearsayError } from 'hearsay-common'
-import { safely } from 'hearsay-common/io'
+import { bindContext, safely } from 'hearsay-common/io'
 import { Adapter, type BroadcastOptions } from 'socket.io-adapter'
 import type { Channel, Receiver } from './channel.ts'
 import type { Command, Frame } from './messages.ts'
@@ -50,10 +50,10 @@ export class HearsayAdapter extends Adapter implements Receiver {
     ack: (value: unknown) => void,
   ): void {
     let count = 0
-    const onAck = (value: unknown): void => {
+    const onAck = bindContext((value: unknown): void => {
       count++
       ack(value)
-    }
+    })
     const frames = options.flags?.local === true ? undefined : this.#codec.toFrames(packet)
     new Promise((resolve) => resolve(frames && this.#call('broadcast', options, frames, onAck))).then(
       () => safely(() => onCount(count)),

@@ -1,5 +1,5 @@
 import { badOption, errorMessage, HearsayError } from 'hearsay-common'
-import { safely } from 'hearsay-common/io'
+import { detached, safely } from 'hearsay-common/io'
 import type { Topic, TopicGap, TopicMessage } from '../../features/topics/index.ts'
 import type { Member } from '../../node/api.ts'
 import {
@@ -172,8 +172,12 @@ export class Channel {
     if (call.waiting?.size === 0) call.settle()
   }
 
+  /** The channel serves all namespaces, whichever request has created the first. */
   #open(): void {
-    if (this.#stop !== undefined) return
+    if (this.#stop === undefined) detached(() => this.#subscribe())
+  }
+
+  #subscribe(): void {
     const [node, controller] = [this.#node, new AbortController()]
     const { signal } = controller
     node.handle(this.#name, (payload, { from }) => this.#onResponse(from, payload), { signal })

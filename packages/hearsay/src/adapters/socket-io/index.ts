@@ -1,4 +1,5 @@
 import { badOption, checkOptions, HearsayError, matching, TIMEOUT, WarningRateLimiter } from 'hearsay-common'
+import { bindCallbacks } from 'hearsay-common/io'
 import type { Adapter } from 'socket.io-adapter'
 import type { TopicGap } from '../../features/topics/index.ts'
 import { lifecycleOf } from '../../node/leave.ts'
@@ -55,7 +56,7 @@ export function createAdapter(node: AdapterNode, options: AdapterOptions = {}): 
     onGap: 'function',
     onError: 'function',
   })
-  const { key = 'socket.io', requestsTimeout = 5000, onGap = warnOfGap, onError = warnOfError } = options
+  const { key = 'socket.io', requestsTimeout = 5000, onGap = warnOfGap, onError = warnOfError } = bindCallbacks(options)
   const byKey = channels.get(node) ?? new Map<string, Channel>()
   const channel = byKey.get(key) ?? new Channel(node, key, { onGap, onError })
   channels.set(node, byKey.set(key, channel))

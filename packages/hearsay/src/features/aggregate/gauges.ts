@@ -1,5 +1,5 @@
 import { badOption, HearsayError, type NodeWarning, SIGNAL } from 'hearsay-common'
-import { type ReadyCheck, Waiters } from 'hearsay-common/io'
+import { bindContext, type ReadyCheck, Waiters } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { guarded, memberOf } from '../../plugin-api/context.ts'
@@ -92,7 +92,8 @@ export class Gauges implements GaugeHost {
         `gauge "${name}" must be set to a finite number or a function, got ${typeof source === 'number' ? source : typeof source}`,
       )
     const context = handleContext(this.#context, 'gauge', name)
-    const safe = typeof source === 'function' ? () => guarded(context, `gauge "${name}"`, undefined, source) : source
+    const safe =
+      typeof source === 'function' ? bindContext(() => guarded(context, `gauge "${name}"`, undefined, source)) : source
     context.run(() => this.#layer.set(by, name, safe))
   }
 

@@ -1,5 +1,5 @@
 import { badOption, BoundedMap, checkString, errorMessage, hashText, HearsayError } from 'hearsay-common'
-import { type ReadyCheck, Waiters, withWaitLimits } from 'hearsay-common/io'
+import { detached, type ReadyCheck, Waiters, withWaitLimits } from 'hearsay-common/io'
 import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
 import { type Codec, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
 import { type Context, warnOfCallback } from '../../plugin-api/context.ts'
@@ -272,7 +272,7 @@ export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
       this.#running.delete(fail)
       this.#entries.end(key, load)
       reject(error)
-      controller.abort(error)
+      detached(() => controller.abort(error))
     }
     this.#running.add(fail)
     this.#entries.begin(key, load)

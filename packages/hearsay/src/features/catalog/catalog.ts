@@ -1,4 +1,3 @@
-import { EventEmitter } from 'events'
 import {
   badOption,
   checkOptions,
@@ -10,7 +9,15 @@ import {
   SIGNAL,
   WAIT_RULES,
 } from 'hearsay-common'
-import { awaitReady, READY_RULES, type ReadyCheck, safely, Waiters, type WaitOptions } from 'hearsay-common/io'
+import {
+  awaitReady,
+  ContextEmitter,
+  READY_RULES,
+  type ReadyCheck,
+  safely,
+  Waiters,
+  type WaitOptions,
+} from 'hearsay-common/io'
 import type { MountedProtocol } from '../../node/plugin.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { restartIntent } from '../../plugin-api/restart-intent.ts'
@@ -41,7 +48,7 @@ const ANNOUNCEMENT_MS = 300
 const DISCOVER_TIMEOUT_MS = 10_000
 
 /** Implements `node.catalog`. */
-export class NodeCatalog extends EventEmitter<CatalogEvents> implements Catalog {
+export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalog {
   readonly view: CatalogView
   /** @internal See {@link CatalogHooks.loadLocalNodes}. */
   localNodeLoader: ((isInUse: boolean) => Promise<unknown> | undefined) | undefined

@@ -1,4 +1,4 @@
-import { safely } from 'hearsay-common/io'
+import { bindContext, safely } from 'hearsay-common/io'
 import type { CatalogNode, CatalogResource, CatalogView, NodeDescription, Service, ServiceInstance } from './api.ts'
 import { worstStatus } from './records.ts'
 
@@ -97,7 +97,7 @@ export class CatalogTable implements CatalogView {
   }
 
   subscribe(listener: (changed: ReadonlySet<CatalogResource>) => void): () => void {
-    const subscription = (changed: ReadonlySet<CatalogResource>): void => listener(changed)
+    const subscription = bindContext((changed: ReadonlySet<CatalogResource>): void => listener(changed))
     this.#listeners.add(subscription)
     return () => void this.#listeners.delete(subscription)
   }

@@ -1,3 +1,4 @@
+import { bindCallbacks } from 'hearsay-common/io'
 import type { Plugin } from '../../node/plugin.ts'
 import { partitionOptions } from './protocol/options.ts'
 import type { PartitionEvent, PartitionSettings } from './partition-api.ts'
@@ -37,7 +38,7 @@ export interface PartitionApi {
  * }
  */
 export function partition(settings?: PartitionSettings): Plugin<PartitionApi, PartitionEvent> {
-  const options = settings && partitionOptions(settings)
+  const options = settings && bindCallbacks(partitionOptions(settings))
   return { name: 'partition', setup: (context) => ({ partition: options && new Partition(context, options) }) }
 }
 

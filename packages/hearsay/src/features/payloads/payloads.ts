@@ -9,7 +9,7 @@ import {
   type Rules,
   WAIT_RULES,
 } from 'hearsay-common'
-import type { WaitOptions } from 'hearsay-common/io'
+import { bindContext, type WaitOptions } from 'hearsay-common/io'
 import { sha256 } from '../../core/sha256.ts'
 import type { Host } from '../../host/host.ts'
 import type { PluginContext } from '../../node/plugin.ts'
@@ -130,7 +130,9 @@ export class Payloads {
     if (onProgress === undefined) return options
     return {
       ...options,
-      onProgress: (progress) => guarded(this.#context, 'onProgress', undefined, () => onProgress(progress)),
+      onProgress: bindContext((progress) =>
+        guarded(this.#context, 'onProgress', undefined, () => onProgress(progress)),
+      ),
     }
   }
 

@@ -1,5 +1,8 @@
 import { checkOptions, decodeUtf8, HearsayError, integers, WAIT_RULES } from 'hearsay-common'
 import type { Waiters } from 'hearsay-common/io'
+import type { TraceContext } from '../../core/trace-context.ts'
+import { OperationChannel } from '../../plugin-api/operations.ts'
+import { TRACE_CONTEXT } from '../rpc/index.ts'
 import type { RingRequestOptions } from './api.ts'
 import type { RingContext } from './context.ts'
 import { shardOf } from './protocol/placement.ts'
@@ -9,6 +12,7 @@ import { checkKey, decode, encode, METHODS, REPLIES, writerFor } from './wire.ts
 export const DEFAULT_TIMEOUT_MS = 30_000
 /** Why a ring with `requireQuorum` waits. */
 export const NO_MAJORITY = 'this node does not reach a majority of the voters'
+const REQUESTS = new OperationChannel('hearsay:ring-request')
 const MIN_BACKOFF_MS = 10
 const MAX_BACKOFF_MS = 500
 /** The rpc errors after which the handler has certainly not run. */
@@ -34,7 +38,7 @@ export class RingClient {
   }
 
   async request(key: string, request: unknown, options: RingRequestOptions): Promise<unknown> {
-    const { settings, counters } = this.#ring
+    const { node, settings, counters } = this.#ring
     checkKey(key)
     checkOptions(options, { ...WAIT_RULES, idempotent: 'boolean', maxHops: integers(0) })
     const writer = writerFor(settings.name)
@@ -42,14 +46,25 @@ export class RingClient {
     writer.bytes(encode(settings, request, 'request'))
     counters.requests++
     try {
-      return decode(settings, await this.#route(key, writer.toBytes(), options), 'response')
+      const payload = writer.toBytes()
+      const response = REQUESTS.hasSubscribers
+        ? REQUESTS.trace({ node, ring: settings.name, key }, ({ traceContext }) =>
+            this.#route(key, payload, options, traceContext),
+          )
+        : this.#route(key, payload, options)
+      return decode(settings, await response, 'response')
     } catch (error) {
       counters.failed++
       throw error
     }
   }
 
-  async #route(key: string, payload: Uint8Array, options: RingRequestOptions): Promise<Uint8Array> {
+  async #route(
+    key: string,
+    payload: Uint8Array,
+    options: RingRequestOptions,
+    trace?: TraceContext,
+  ): Promise<Uint8Array> {
     const { host, ownership, settings, call } = this.#ring
     const { timeoutMs = DEFAULT_TIMEOUT_MS, idempotent = false, maxHops = 16, signal } = options
     const deadline = host.now() + timeoutMs
@@ -77,7 +92,11 @@ export class RingClient {
         let reply: Uint8Array
         try {
           const remainingMs = Math.min(timeoutMs, Math.max(1, deadline - host.now()))
-          reply = await call(member, method, payload, { timeoutMs: remainingMs, ...(signal && { signal }) })
+          reply = await call(member, method, payload, {
+            timeoutMs: remainingMs,
+            ...(signal && { signal }),
+            ...(trace && { [TRACE_CONTEXT]: trace }),
+          })
         } catch (error) {
           if (!(error instanceof HearsayError)) throw error
           if (error.code === 'ERR_TIMEOUT')

@@ -1,4 +1,5 @@
 import type { Host } from '../../host/host.ts'
+import type { BaseNode } from '../../node/base-node.ts'
 import type { RpcApi } from '../rpc/index.ts'
 import type { RingStats } from './api.ts'
 import type { HookRunner } from './handoff.ts'
@@ -9,6 +10,7 @@ type Counter = Exclude<keyof RingStats, 'name' | 'owners' | 'weight' | 'waiting'
 
 /** The state shared by the parts of one open ring. */
 export interface RingContext {
+  readonly node: BaseNode
   readonly settings: RingSettings
   readonly host: Host
   readonly ownership: Ownership
@@ -25,4 +27,6 @@ export interface RingContext {
   readonly run: <T>(action: () => T) => T
   /** Emits a warning about this ring. */
   readonly warn: (code: string, message: string) => void
+  /** Writes a line about this ring to the node's logger. */
+  readonly log: (fields: object, message: string) => void
 }

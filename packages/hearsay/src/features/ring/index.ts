@@ -2,7 +2,7 @@ import { badOption, ByteReader, checkNoOptions, escapeForTerminal, HearsayError 
 import { forkSignal } from 'hearsay-common/io'
 import type { Drain } from '../../node/leave.ts'
 import type { Plugin } from '../../node/plugin.ts'
-import { nameOf, watchIncompatible } from '../../plugin-api/context.ts'
+import { log, nameOf, watchIncompatible } from '../../plugin-api/context.ts'
 import { alreadyOpen, checkOpening, subjectOf } from '../../plugin-api/handle.ts'
 import { encodeStructured } from '../../plugin-api/structured-codec.ts'
 import { partition } from '../partition/index.ts'
@@ -138,7 +138,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
         ring(name: string, options: object & Pick<RingOptions, 'signal'> = {}) {
           checkOpening(context, { kind: 'ring', name }, options, RING_RULES)
           if (isLeaving) throw new HearsayError('ERR_CLOSED', 'cannot open a ring, because the node is leaving')
-          const settings = ringSettings(name, options)
+          const settings = ringSettings(node, name, options)
           if (rings.has(name)) throw alreadyOpen('ring', name)
           if (settings.requireQuorum && quorum === undefined)
             throw badOption('requireQuorum needs the node option "partition", such as { expected: 3 }')
@@ -160,6 +160,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
           const open: OpenRing = new OpenRing(
             context,
             {
+              node,
               settings,
               host,
               ownership,
@@ -171,9 +172,9 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
               describeIncompatible,
               run,
               warn,
+              log: (fields, message) => log(context, { ring: name, ...fields }, message),
             },
             {
-              node,
               isEligible: () =>
                 hasQuorum() &&
                 describeIncompatible() === undefined &&

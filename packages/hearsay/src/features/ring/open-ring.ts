@@ -12,7 +12,6 @@ import {
 import { type ReadyCheck, Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { Member } from '../../node/api.ts'
-import type { BaseNode } from '../../node/base-node.ts'
 import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
 import { Handle } from '../../plugin-api/handle.ts'
 import type { Context } from '../../plugin-api/context.ts'
@@ -36,7 +35,6 @@ const SCAN_RETRY_MS = 500
 
 /** What an open ring needs from its plugin. */
 export interface RingOwner {
-  readonly node: BaseNode
   /** Returns whether the node's tags, its quorum and the versions of its peers allow it to own keys. */
   isEligible(): boolean
   sendLoad(member: string, load: number): void
@@ -64,6 +62,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   #scanned = new Placement([])
   /** The scan that is in progress. Peers get no status until it has ended. */
   #scan: { readonly placement: Placement; readonly steps: Iterator<void> } | undefined
+  /** The totals at the last line about a handoff. */
+  readonly #logged = { keysSent: 0, keysReceived: 0 }
   #isReadyDue = true
   #isProgressDue = false
   /** A node that is still joining has no quorum either, but no reason to doubt its connections. */
@@ -159,7 +159,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     this.#assertRunning()
     const hold = isKnown && (await this.server.admit(key, { signal, timeoutMs: deadline - host.now() }, borrowAfterMs))
     if (typeof hold === 'object') {
-      if ('lender' in hold) return this.#owner.node.member(hold.lender)
+      if ('lender' in hold) return this.context.node.member(hold.lender)
       const controller = new AbortController()
       hold.onEvict = (error) => controller.abort(error)
       return { release: hold.release, signal: controller.signal }
@@ -313,9 +313,17 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     this.#owner.updateLease()
     this.server.waiters.notify()
     this.#waiters.notify()
+    if (this.#sender.outgoing.size === 0) this.#logHandoff('keysSent', 'keys handed over')
+    if (ownership.isReady) this.#logHandoff('keysReceived', 'keys taken over')
     if (!this.#isReadyDue || !this.#isReady() || this.#scanned !== ownership.placement || this.#isStopped) return
     this.#isReadyDue = false
     this.dispatch('ready')
+  }
+
+  #logHandoff(counter: 'keysSent' | 'keysReceived', message: string): void {
+    const keys = this.context.counters[counter] - this.#logged[counter]
+    this.#logged[counter] += keys
+    if (keys > 0) this.context.log({ keys }, message)
   }
 
   /** Starts the handoffs that a change requires, and then tells the peers which shards this node still holds. */
@@ -404,7 +412,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   }
 
   #memberOf(owner: Candidate | undefined): Member {
-    const member = owner && this.#owner.node.member(owner.name)
+    const member = owner && this.context.node.member(owner.name)
     if (member === undefined) throw emptyRing(this.context)
     return member
   }

@@ -10,10 +10,17 @@ import {
   TIMEOUT,
   withMethods,
 } from 'hearsay-common'
+import { bindCallbacks, bindContext } from 'hearsay-common/io'
+import type { BaseNode } from '../../node/base-node.ts'
 import { type Codec, CODEC, type CodecOption, resolveCodec } from '../../plugin-api/codec.ts'
+import { OperationChannel } from '../../plugin-api/operations.ts'
 import { hasParts } from '../rpc/index.ts'
-import type { BalanceOptions, RingOptions } from './api.ts'
+import type { BalanceOptions, RingOptions, RingState } from './api.ts'
 import { MAX_WEIGHT } from './protocol/protocol.ts'
+
+type Handler = NonNullable<RingOptions['handle']>
+
+const HANDLERS = new OperationChannel('hearsay:ring-handle')
 
 /** The `balance` option with its defaults. */
 export type BalanceSettings = Readonly<Record<keyof BalanceOptions, number>>
@@ -46,20 +53,43 @@ export interface RingSettings extends Pick<RingOptions, 'handle' | 'state' | 'me
 }
 
 /** Applies the defaults to options that satisfy {@link RING_RULES}. @throws {HearsayError} `ERR_BAD_OPTION` */
-export function ringSettings(name: string, options: RingOptions): RingSettings {
-  const { handle, state, merge, weight = 1, tags = {}, requireQuorum = false, balance = false } = options
+export function ringSettings(node: BaseNode, name: string, options: RingOptions): RingSettings {
+  const handle = options.handle && bindContext(traced(node, name, options.handle))
+  const merge = options.merge && bindContext(options.merge)
+  const { state, weight = 1, tags = {}, requireQuorum = false, balance = false } = options
   const { handoffTimeoutMs = 10_000, maxWaiting = 10_000, codec = 'structured' } = options
   if (merge !== undefined && state === undefined) throw badOption('option "merge" requires the option "state"')
   const parts = hasParts(codec) && checkOptions(codec, { request: CODEC, response: CODEC, state: CODEC }, 'codec')
   const codecOf = (part: 'request' | 'response' | 'state'): Codec<unknown> =>
     resolveCodec(parts ? (parts[part] ?? 'structured') : (codec as CodecOption))
   return {
-    ...{ name, handle, state, merge, requireQuorum, handoffTimeoutMs, maxWaiting },
+    ...{ name, handle, merge, requireQuorum, handoffTimeoutMs, maxWaiting },
+    state: state && bindState(state),
     weight,
     tags: { ...tags },
     balance: balance === false ? undefined : balanceSettings(balance === true ? {} : balance),
     codecs: { request: codecOf('request'), response: codecOf('response'), state: codecOf('state') },
   }
+}
+
+function traced(node: BaseNode, ring: string, handle: Handler): Handler {
+  return (key, request, call) =>
+    HANDLERS.hasSubscribers
+      ? HANDLERS.trace({ node, ring, key, from: call.from, traceContext: call.traceContext }, () =>
+          handle(key, request, call),
+        )
+      : handle(key, request, call)
+}
+
+/** A `Map` calls no code of the application. */
+function bindState(state: RingState<unknown>): RingState<unknown> {
+  if (Object.getPrototypeOf(state) === Map.prototype) return state
+  return bindCallbacks<RingState<unknown>>({
+    keys: () => state.keys(),
+    get: (key) => state.get(key),
+    set: (key, value, context) => state.set(key, value, context),
+    delete: (key) => state.delete(key),
+  })
 }
 
 function balanceSettings(options: BalanceOptions): BalanceSettings {

@@ -1,5 +1,6 @@
 import { type ByteReader, encodeUtf8, HearsayError } from 'hearsay-common'
 import { Waiters, type WaitOptions } from 'hearsay-common/io'
+import type { TraceContext } from '../../core/trace-context.ts'
 import type { RequestContext } from '../rpc/index.ts'
 import type { RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
@@ -27,11 +28,13 @@ type Admission = Hold | Lender | 'moved' | 'busy' | undefined
 /** The context of a ring's handler. Its signal also fires if the key is evicted, and is created only if it is read. */
 class HandlerContext implements RequestContext {
   readonly from: string
+  readonly traceContext: TraceContext | undefined
   readonly #call: RequestContext
   #controller: AbortController | undefined
 
   constructor(call: RequestContext) {
     this.from = call.from
+    this.traceContext = call.traceContext
     this.#call = call
   }
 

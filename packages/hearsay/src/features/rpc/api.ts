@@ -1,6 +1,6 @@
-import type { CallCodec, CallInput, CallValue } from './call-codec.ts'
-
+import type { TraceContext } from '../../core/trace-context.ts'
 import type { Handle } from '../../plugin-api/handle.ts'
+import type { CallCodec, CallInput, CallValue } from './call-codec.ts'
 
 /** The methods that the rpc plugin adds to a node. */
 export interface RpcApi {
@@ -88,6 +88,8 @@ export interface RequestContext {
   readonly from: string
   /** Aborted when the response is no longer needed: the caller timed out, aborted or failed, or this node closed. */
   readonly signal: AbortSignal
+  /** Set if the caller traces the request. */
+  readonly traceContext?: TraceContext | undefined
 }
 
 /** Options for `node.request()`. */

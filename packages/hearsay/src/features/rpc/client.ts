@@ -1,5 +1,6 @@
 import { HearsayError } from 'hearsay-common'
 import type { PeerId, TimerId } from '../../core/env.ts'
+import { packTraceContext, type TraceContext } from '../../core/trace-context.ts'
 import type { ProtocolStatus } from '../../node/api.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import { RemoteError, type RequestOptions } from './api.ts'
@@ -47,12 +48,19 @@ export class RpcClient {
     return this.#pending.size
   }
 
-  request(member: string, method: string, payload: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
+  request(
+    member: string,
+    method: string,
+    payload: Uint8Array,
+    options: RequestOptions,
+    traceContext?: TraceContext,
+  ): Promise<Uint8Array> {
     const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options
     if (signal?.aborted === true) throw aborted(signal)
     const peer = this.#peerOf(member)
     const id = (this.#lastId = (this.#lastId % MAX_INT) + 1)
-    const message = { tag: RPC_TAGS.request, id, method, payload }
+    const trace = traceContext && this.#mounted.peers.versionOf(peer) !== 1 ? packTraceContext(traceContext) : undefined
+    const message = { tag: RPC_TAGS.request, id, method, payload, trace }
     this.requests++
     return new Promise((resolve, reject) => {
       const onAbort = (): void => this.#cancel(id, aborted(signal))

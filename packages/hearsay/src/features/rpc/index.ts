@@ -1,10 +1,12 @@
 import { badOption, checkName, checkOptions, type Rules, WAIT_RULES } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
+import type { TraceContext } from '../../core/trace-context.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { CODEC } from '../../plugin-api/codec.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'
 import type { Handle } from '../../plugin-api/handle.ts'
-import type { HandlerOptions, RequestHandler, RequestOptions, RpcApi, RpcStats } from './api.ts'
+import { OperationChannel } from '../../plugin-api/operations.ts'
+import type { HandlerOptions, RequestContext, RequestHandler, RequestOptions, RpcApi, RpcStats } from './api.ts'
 import { type CallCodec, openHandler, resolveCallCodec } from './call-codec.ts'
 import { RpcClient } from './client.ts'
 import { Outbox } from './outbox.ts'
@@ -31,10 +33,17 @@ export {
 } from './call-codec.ts'
 export { checkedPayload, describeError } from './server.ts'
 
+/** The option with which a feature that traces its own operations sends their trace context. */
+export const TRACE_CONTEXT: unique symbol = Symbol('traceContext')
+
 type CallOptions = RequestOptions & { readonly codec?: CallCodec | undefined }
 
 const REQUEST_RULES: Rules<CallOptions> = { ...WAIT_RULES, codec: CODEC }
 const BYTES = resolveCallCodec()
+const REQUESTS = new OperationChannel('hearsay:request')
+const HANDLERS = new OperationChannel('hearsay:handle')
+/** Starts the names of hearsay's own methods, which are not operations of the application. */
+const INTERNAL = 'hearsay.'
 const MEMBER_GONE = 'the member failed, left or restarted'
 
 /**
@@ -108,20 +117,33 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
         return { rpc: { requests, failed, pending, handled: server.handled, running: server.running } }
       })
 
+      const traced = (method: string, handler: RequestHandler<never, unknown>): typeof handler => {
+        if (typeof handler !== 'function' || String(method).startsWith(INTERNAL)) return handler
+        return (value, call: RequestContext) =>
+          HANDLERS.hasSubscribers
+            ? HANDLERS.trace({ node, method, from: call.from, traceContext: call.traceContext }, () =>
+                handler(value, call),
+              )
+            : handler(value, call)
+      }
       const handle = (name: string, handler: RequestHandler<never, unknown>, options: HandlerOptions = {}): Handle =>
-        openHandler(context, name, handler, options, (onRequest) => server.handle(name, onRequest))
+        openHandler(context, name, traced(name, handler), options, (onRequest) => server.handle(name, onRequest))
       const request = async (
-        member: unknown,
+        to: unknown,
         method: string,
         value?: unknown,
-        options: CallOptions = {},
+        options: CallOptions & { readonly [TRACE_CONTEXT]?: TraceContext | undefined } = {},
       ): Promise<unknown> => {
         context.assertOpen()
-        const { codec, ...limits } = checkOptions(options, REQUEST_RULES)
+        const { codec } = checkOptions<CallOptions>(options, REQUEST_RULES)
         const codecs = codec === undefined ? BYTES : resolveCallCodec(codec)
         const payload = checkedPayload(codecs.request.encode(value), 'request')
-        return codecs.response.decode(
-          await client.request(nameOf(member), checkName('method', method), payload, limits),
+        const member = nameOf(to)
+        checkName('method', method)
+        if (!REQUESTS.hasSubscribers || method.startsWith(INTERNAL))
+          return codecs.response.decode(await client.request(member, method, payload, options, options[TRACE_CONTEXT]))
+        return REQUESTS.trace({ node, method, member }, async ({ traceContext }) =>
+          codecs.response.decode(await client.request(member, method, payload, options, traceContext)),
         )
       }
       return { handle, request } as RpcApi

@@ -1,8 +1,9 @@
 import type { Env, PeerId, TimerId } from '../../core/env.ts'
 import type { RuntimeEvent } from '../../core/event.ts'
-import { BYTES, FLAG, record, TEXT, UINT } from '../../core/fields.ts'
+import { BYTES, FLAG, record, TEXT, trailing, UINT } from '../../core/fields.ts'
 import type { Layer } from '../../core/layer.ts'
 import type { Protocol } from '../../core/protocol.ts'
+import { PACKED_TRACE_CONTEXT } from '../../core/trace-context.ts'
 
 /** The largest request or response payload, in bytes. */
 export const MAX_PAYLOAD_BYTES: number = 16 * 1024 * 1024
@@ -17,7 +18,12 @@ export const REFUSALS = ['ERR_NO_HANDLER', 'ERR_BUSY', 'ERR_UNAVAILABLE'] as con
 
 /** An rpc message. The caller picks the `id`, which is unique among its pending requests. */
 export type RpcMessage = { readonly id: number } & (
-  | { readonly tag: typeof RPC_TAGS.request; readonly method: string; payload: Uint8Array }
+  | {
+      readonly tag: typeof RPC_TAGS.request
+      readonly method: string
+      payload: Uint8Array
+      readonly trace?: string | undefined
+    }
   | { readonly tag: typeof RPC_TAGS.response; payload: Uint8Array }
   | {
       readonly tag: typeof RPC_TAGS.failure
@@ -49,17 +55,18 @@ export function isLarge(message: RpcMessage): boolean {
 export const RPC_PROTOCOL: Protocol<RpcMessage, RpcEvent> = {
   name: 'rpc',
   id: 14,
-  version: 1,
+  version: 2, // adds `trace`
+  minVersion: 1,
   tags: RPC_TAGS,
   codecs: {
-    [RPC_TAGS.request]: record({ id: UINT, method: TEXT, payload: BYTES }),
+    [RPC_TAGS.request]: record({ id: UINT, method: TEXT, payload: BYTES, trace: trailing(PACKED_TRACE_CONTEXT) }),
     [RPC_TAGS.response]: record({ id: UINT, payload: BYTES }),
     [RPC_TAGS.failure]: record({ id: UINT, code: TEXT, message: TEXT, isFromHandler: FLAG }),
     [RPC_TAGS.cancel]: record({ id: UINT, isLarge: FLAG }),
     [RPC_TAGS.flush]: record({ id: UINT, isLarge: FLAG }),
     [RPC_TAGS.flushed]: record({ id: UINT }),
   },
-  maxMessageBytes: MAX_PAYLOAD_BYTES + 1024,
+  maxMessageBytes: MAX_PAYLOAD_BYTES + 2048,
   trafficClass: (message) => (isLarge(message) ? 'bulk' : 'messages'),
   queueKey: (message) => Number(isLarge(message)),
 }

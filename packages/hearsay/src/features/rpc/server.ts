@@ -1,5 +1,6 @@
 import { HearsayError, payloadBytes } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
+import { type TraceContext, unpackTraceContext } from '../../core/trace-context.ts'
 import type { RequestContext, RequestHandler } from './api.ts'
 import type { Outbox } from './outbox.ts'
 import { MAX_PAYLOAD_BYTES, type REFUSALS, RPC_TAGS, type RpcMessage } from './protocol.ts'
@@ -18,13 +19,15 @@ class RunningRequest implements RequestContext {
   readonly from: string
   readonly method: string
   readonly bytes: number
+  readonly traceContext: TraceContext | undefined
   /** Created on demand, because most handlers never read the signal. */
   #controller: AbortController | undefined
 
-  constructor(from: string, method: string, bytes: number) {
+  constructor(from: string, { method, payload, trace }: Request) {
     this.from = from
     this.method = method
-    this.bytes = bytes
+    this.bytes = payload.length
+    this.traceContext = unpackTraceContext(trace)
   }
 
   get signal(): AbortSignal {
@@ -100,7 +103,7 @@ export class RpcServer {
     if (bytes > MAX_RUNNING_BYTES || (isFull && caller.methods.has(method)))
       return this.#refuse(peer, id, 'ERR_BUSY', `is running too many requests from ${from}: retry later`)
     if (caller.requests.has(id)) return // only a faulty caller reuses an id
-    const running = new RunningRequest(from, method, payload.length)
+    const running = new RunningRequest(from, request)
     caller.requests.set(id, running)
     caller.methods.set(method, (caller.methods.get(method) ?? 0) + 1)
     caller.bytes += running.bytes

@@ -1,8 +1,8 @@
 import { errorMessage, HearsayError } from 'hearsay-common'
-import { type ReadyCheck, Waiters } from 'hearsay-common/io'
+import { bindContext, detached, type ReadyCheck, Waiters } from 'hearsay-common/io'
 import type { Member } from '../../node/api.ts'
 import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
-import type { Context } from '../../plugin-api/context.ts'
+import { type Context, log } from '../../plugin-api/context.ts'
 import { Handle, handleContext } from '../../plugin-api/handle.ts'
 import type { Singleton, SingletonEvents, SingletonOptions, SingletonTask } from './api.ts'
 import type { Election } from './election.ts'
@@ -33,7 +33,7 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
     super(context, 'singleton', name, signal)
     this.#context = handleContext(context, 'singleton', name)
     this.#election = election
-    this.#task = task
+    this.#task = bindContext(task)
     this.#timeoutMs = handoffTimeoutMs
     this.#onStop = onStop
     this.#waiters = new Waiters(context.host)
@@ -44,7 +44,7 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
       this.#waiters.notify()
       this.#emitChange()
     })
-    this.#loop().catch(() => {}) // it ends when the waiters are closed
+    detached(() => this.#loop()).catch(() => {}) // it ends when the waiters are closed
   }
 
   get isRunning(): boolean {
@@ -105,6 +105,7 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
     if (this.#isStopped || !this.#election.isOwner) return undefined
     const { signal } = (this.#running = new AbortController())
     const run: { isSettled: boolean; failure?: HearsayError } = { isSettled: false }
+    log(this.#context, { singleton: this.name }, 'singleton started')
     this.dispatch('start')
     void (async () => {
       try {
@@ -118,7 +119,9 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
       run.isSettled = true
       this.#waiters.notify()
     })()
-    await this.#waiters.wait(() => signal.aborted)
+    await this.#waiters
+      .wait(() => signal.aborted)
+      .finally(() => log(this.#context, { singleton: this.name }, 'singleton stopped'))
     if (!(await this.#waiters.wait(() => run.isSettled, { timeoutMs: this.#timeoutMs }))) this.#warnOfOverlap()
     return run.failure
   }

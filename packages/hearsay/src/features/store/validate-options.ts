@@ -16,6 +16,7 @@ import {
   WAIT_RULES,
   withMethods,
 } from 'hearsay-common'
+import { bindContext } from 'hearsay-common/io'
 import { type Codec, CODEC, isSchema, resolveCodec } from '../../plugin-api/codec.ts'
 import { type PartitionPolicy, POLICY } from '../partition/index.ts'
 import { STORE_DEFAULTS, type StoreOptions, storeOptions } from './protocol/replica/options.ts'
@@ -64,7 +65,10 @@ export function validateStoreOptions<T>(
   for (const [prefix, weight] of Object.entries(priorities))
     if (!Number.isFinite(weight)) throw invalidOption(`priorities["${prefix}"]`, weight, 'a number')
   return {
-    ...{ policy, conflicts, priorities, settings: storeOptions(settings), signal },
+    ...{ policy, priorities, settings: storeOptions(settings), signal },
+    conflicts: Object.fromEntries(
+      Object.entries(conflicts).map(([prefix, one]) => [prefix, typeof one === 'function' ? bindContext(one) : one]),
+    ),
     codec: resolveCodec(codec) as Codec<T>,
     codecName: typeof codec === 'string' ? codec : isSchema(codec) ? 'json' : undefined,
   }

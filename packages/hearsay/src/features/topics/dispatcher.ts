@@ -1,4 +1,5 @@
 import { Fifo, VarintReader } from 'hearsay-common'
+import { unpackTraceContext } from '../../core/trace-context.ts'
 import type { Host } from '../../host/host.ts'
 import type { Reputation } from '../reputation/index.ts'
 import { messageIdPrefix } from './message-id.ts'
@@ -111,7 +112,9 @@ export class Dispatcher {
     do {
       const sequence = batch.first + delivery.count++
       const payload = reader.take(reader.next()) as Uint8Array
-      const message = { id: prefix + sequence, topic, payload, from, sequence, hops, at }
+      const traceContext =
+        batch.traces && unpackTraceContext(batch.traces.find((one) => one.sequence === sequence)?.context)
+      const message = { id: prefix + sequence, topic, payload, from, sequence, hops, at, traceContext }
       if (!this.#reputation.isQuarantined(from)) for (const subscription of recipients) subscription.deliver(message)
       else for (const each of recipients) each.emitGap({ topic, reason: 'quarantined', from, sequence, missed: 1 })
       if (isAcknowledged) queue?.after(from, this.#onConsumed.bind(undefined, event, delivery.count))

@@ -1,4 +1,5 @@
 import type { WaitOptions } from 'hearsay-common/io'
+import type { TraceContext } from '../../core/trace-context.ts'
 import type { CodecOption } from '../../plugin-api/codec.ts'
 import type { HandleEvents } from '../../plugin-api/handle.ts'
 import type { Verdict } from '../../plugin-api/verdict.ts'
@@ -44,6 +45,8 @@ export interface TopicMessage<T = Uint8Array> {
   readonly hops: number | undefined
   /** When the message was delivered on this node, in milliseconds since the Unix epoch. */
   readonly at: number
+  /** Set if the publisher traces the message. Use it to continue the trace in a `for await` loop. */
+  readonly traceContext?: TraceContext | undefined
 }
 
 /** A report of messages that a subscriber has missed, or may have missed. */

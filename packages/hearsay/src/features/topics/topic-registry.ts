@@ -181,6 +181,7 @@ export class TopicRegistry implements TopicHost {
     payload: Uint8Array,
     mode: PublishMode,
     signal?: AbortSignal,
+    trace?: string,
   ): Promise<PublishResult> | PublishResult {
     this.#state.assertAccepting('publish')
     if (signal?.aborted === true)
@@ -194,10 +195,10 @@ export class TopicRegistry implements TopicHost {
     const mustDrain = mode === 'best-effort' || payload.length > 65_536
     if (this.backpressure.mustWait(topic)) {
       const copy = copyPayload(payload)
-      const sent = this.backpressure.wait(topic, () => this.#send(topic, copy, mode), signal)
+      const sent = this.backpressure.wait(topic, () => this.#send(topic, copy, mode, trace), signal)
       return sent.then((published) => this.#pace(published, topic, mustDrain, signal))
     }
-    const published = this.#send(topic, payload, mode)
+    const published = this.#send(topic, payload, mode, trace)
     const mustPace = mustDrain || this.#turn.next !== undefined || this.#layer.publisher.isCongested(topic)
     return mustPace ? this.#pace(published, topic, mustDrain, signal) : published
   }
@@ -275,12 +276,12 @@ export class TopicRegistry implements TopicHost {
   readonly #onConsumed = ({ stream, batch }: TopicBatchEvent, count: number): void =>
     this.#context.run(() => this.#layer.subscriber.onConsumed(stream, batch, count))
 
-  #send(topic: string, payload: Uint8Array, mode: PublishMode): PublishResult {
+  #send(topic: string, payload: Uint8Array, mode: PublishMode, trace: string | undefined): PublishResult {
     const { publisher } = this.#layer
     this.#turn.count()
     return this.#context.run(() => {
       const isWanted = this.#dispatchers.get(topic)?.subscriptions.some(({ includesOwn }) => includesOwn) === true
-      const { id, sequence } = publisher.publish(topic, payload, mode, isWanted)
+      const { id, sequence } = publisher.publish(topic, payload, mode, isWanted, trace)
       return { id: messageIdPrefix(id) + sequence, sequence, sentTo: publisher.subscriberCount(topic) }
     })
   }

@@ -1,15 +1,19 @@
 import { checkOptions, integers, WAIT_RULES } from 'hearsay-common'
 import {
+  bindCallbacks,
   type BoundedStreamOptions,
   READY_RULES,
   type ReadyCheck,
   STREAM_OPTION_RULES,
   withWaitLimits,
 } from 'hearsay-common/io'
+import { packTraceContext, type TraceContext } from '../../core/trace-context.ts'
 import type { Host } from '../../host/host.ts'
+import type { BaseNode } from '../../node/base-node.ts'
 import { type Codec, decodeText, type Encodable, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
 import { Handle } from '../../plugin-api/handle.ts'
 import type { Context } from '../../plugin-api/context.ts'
+import { OperationChannel } from '../../plugin-api/operations.ts'
 import type { Backpressure } from './backpressure.ts'
 import type { PublishMode } from './protocol/publisher.ts'
 import type {
@@ -49,12 +53,13 @@ export interface TopicHost {
   readonly clock: Pick<Host, 'now' | 'elapsed' | 'schedule'>
   readonly backpressure: Pick<Backpressure, 'hold' | 'release'>
   onMissed(topic: string): void
-  /** Copies the payload before it returns. */
+  /** Copies the payload before it returns. `trace` is a packed trace context. */
   publish(
     topic: string,
     payload: Uint8Array,
     mode: PublishMode,
     signal?: AbortSignal,
+    trace?: string,
   ): Promise<PublishResult> | PublishResult
   flush(): void
   readyCheck(isSubscribed: boolean, minPeers: number): ReadyCheck
@@ -66,6 +71,10 @@ export interface TopicHost {
 
 /** The default of `blockTimeoutMs`. */
 const BLOCK_TIMEOUT_MS = 30_000
+const PUBLISHES = new OperationChannel('hearsay:publish')
+const MESSAGES = new OperationChannel('hearsay:message')
+
+type MessageListener = (this: unknown, message: TopicMessage<unknown>) => unknown
 
 /** A class, so that `text` is decoded only if it is read. */
 class Message<T> implements TopicMessage<T> {
@@ -77,6 +86,7 @@ class Message<T> implements TopicMessage<T> {
   readonly sequence: number
   readonly hops: number | undefined
   readonly at: number
+  readonly traceContext: TraceContext | undefined
 
   constructor(raw: RawMessage, value: T) {
     this.id = raw.id
@@ -87,6 +97,7 @@ class Message<T> implements TopicMessage<T> {
     this.sequence = raw.sequence
     this.hops = raw.hops
     this.at = raw.at
+    this.traceContext = raw.traceContext
   }
 
   get text(): string {
@@ -110,6 +121,7 @@ class Message<T> implements TopicMessage<T> {
  * for await (const { from, text } of orders) console.log(from, text)
  */
 export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements AsyncIterable<TopicMessage<T>> {
+  readonly #node: BaseNode
   readonly #host: TopicHost
   readonly #options: TopicOptions<T>
   readonly #codec: Codec<T>
@@ -122,8 +134,9 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
   constructor(context: Context, host: TopicHost, name: string, options: TopicOptions<T>) {
     const codec = resolveCodec(options.codec) as Codec<T>
     super(context, 'topic', name, options.signal)
+    this.#node = context.node
     this.#host = host
-    this.#options = { ...options }
+    this.#options = options.validate === undefined ? { ...options } : bindCallbacks(options)
     this.#codec = codec
     this.#mode = options.delivery === 'best-effort' ? 'best-effort' : options.order === 'causal' ? 'causal' : 'reliable'
   }
@@ -159,9 +172,9 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
     if (options !== undefined) checkOptions(options, WAIT_RULES)
     const payload = encodeValue(this.#codec, value)
     this.assertOpen()
-    if (options?.timeoutMs === undefined) return this.#host.publish(this.name, payload, this.#mode, options?.signal)
-    return withWaitLimits(this.#host.clock, 'publish()', options, async (signal) =>
-      this.#host.publish(this.name, payload, this.#mode, signal),
+    if (!PUBLISHES.hasSubscribers) return this.#publish(payload, options)
+    return PUBLISHES.trace({ node: this.#node, topic: this.name, bytes: payload.length }, async ({ traceContext }) =>
+      this.#publish(payload, options, packTraceContext(traceContext)),
     )
   }
 
@@ -223,6 +236,25 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
 
   protected override onListener(event: string | symbol): void {
     if (event === 'message' || event === 'gap') this.#subscribe()
+  }
+
+  #publish(payload: Uint8Array, options?: PublishOptions, trace?: string): Promise<PublishResult> | PublishResult {
+    if (options?.timeoutMs === undefined)
+      return this.#host.publish(this.name, payload, this.#mode, options?.signal, trace)
+    return withWaitLimits(this.#host.clock, 'publish()', options, async (signal) =>
+      this.#host.publish(this.name, payload, this.#mode, signal, trace),
+    )
+  }
+
+  /** @internal Traces the listeners. That of the broadcast topic is the node's own. */
+  protected wrapListener(event: unknown, listener: MessageListener): MessageListener {
+    if (event !== 'message' || this.name === '') return listener
+    return (message) => {
+      if (!MESSAGES.hasSubscribers) return listener.call(this, message)
+      const { topic, id, from, payload, traceContext } = message
+      const operation = { node: this.#node, topic, id, from, bytes: payload.length, traceContext }
+      return MESSAGES.trace(operation, () => listener.call(this, message))
+    }
   }
 
   #subscribe(): void {

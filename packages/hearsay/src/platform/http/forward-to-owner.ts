@@ -1,11 +1,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { badOption, checkOptions, HearsayError, type HearsayErrorCode, integers, TIMEOUT } from 'hearsay-common'
-import type { KeyHold } from '../../features/ring/index.ts'
+import { packTraceContext, unpackTraceContext } from '../../core/trace-context.ts'
+import type { KeyHold, OpenRing } from '../../features/ring/index.ts'
 import type { Member } from '../../node/api.ts'
+import { OperationChannel } from '../../plugin-api/operations.ts'
 import { hasBody, readBudget } from './headers.ts'
 import { holdOrLocate, type Owners, trackMembers } from './next-hop.ts'
-import { ProxyAgent, relayResponse, sendRequest } from './proxy.ts'
+import { type Hop, ProxyAgent, relayResponse, sendRequest } from './proxy.ts'
 
 /** Options for {@link forwardToOwner}. `Request` is the request type of your framework. */
 export interface ForwardOptions<Request = IncomingMessage> {
@@ -48,6 +50,8 @@ const IDLE_CONNECTION_MS = 4000
 const ABORT_GRACE_MS = 4000
 /** A member's tags may arrive after its ring membership. This many attempts take about 2 s. */
 const MISSING_TAG_ATTEMPTS = 12
+
+const FORWARDS = new OperationChannel('hearsay:forward')
 
 /** Any other code is a 503: the request did not run. */
 const STATUS: Partial<Record<HearsayErrorCode, number>> = {
@@ -141,7 +145,7 @@ async function route(key: string, exchange: Exchange): Promise<KeyHold | Incomin
         try {
           if (port === undefined) throw missingTag(owner, exchange.port)
           const budget = { hops: hops + 1, timeoutMs: remainingMs() }
-          return await sendRequest(request, { host: owner.host, port, agent, signal, ...budget })
+          return await forward(exchange, owner, { host: owner.host, port, agent, signal, ...budget })
         } catch (error) {
           refusal = error instanceof HearsayError && error.code === 'ERR_UNAVAILABLE' ? error : undefined
           if (refusal === undefined || (port === undefined && attempt >= MISSING_TAG_ATTEMPTS)) throw error
@@ -155,6 +159,16 @@ async function route(key: string, exchange: Exchange): Promise<KeyHold | Incomin
   } finally {
     clearTimeout(timer)
   }
+}
+
+function forward({ ring, request }: Exchange, { name: member }: Member, hop: Hop): Promise<IncomingMessage> {
+  const node = (ring as Partial<OpenRing>).context?.node
+  if (node === undefined || !FORWARDS.hasSubscribers) return sendRequest(request, hop)
+  const { method = 'GET', headers } = request
+  const traceContext = unpackTraceContext(packTraceContext(headers as object))
+  return FORWARDS.trace({ node, method, member, host: hop.host, port: hop.port, traceContext }, (operation) =>
+    sendRequest(request, { ...hop, traceContext: unpackTraceContext(packTraceContext(operation.traceContext)) }),
+  )
 }
 
 /** A handler whose client has disconnected may still change the key's state. No event reports its call of `end()`. */

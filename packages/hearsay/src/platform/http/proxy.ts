@@ -2,6 +2,7 @@ import { Agent, type ClientRequest, type IncomingMessage, request as httpRequest
 import { Socket, type TcpNetConnectOpts } from 'node:net'
 import { finished } from 'node:stream/promises'
 import { HearsayError } from 'hearsay-common'
+import type { TraceContext } from '../../core/trace-context.ts'
 import { type Budget, endToEnd, hasBody, requestHeaders } from './headers.ts'
 
 /** Long enough for one lost SYN. After that, the key may have another owner. */
@@ -14,6 +15,8 @@ export interface Hop extends Budget {
   readonly port: number
   readonly agent: Agent | false
   readonly signal: AbortSignal
+  /** Replaces that of the request. */
+  readonly traceContext?: TraceContext | undefined
 }
 
 /**
@@ -26,7 +29,17 @@ export function sendRequest(request: IncomingMessage & { originalUrl?: string },
   const { host, port, agent, signal } = hop
   const { method = 'GET', originalUrl: path = request.url } = request // routers remove their prefix from `url`
   return new Promise((resolve, reject) => {
-    const upstream = httpRequest({ host, port, agent, signal, method, path, headers: requestHeaders(request, hop) })
+    const headers = requestHeaders(request, hop)
+    if (hop.traceContext !== undefined) delete headers['tracestate']
+    const upstream = httpRequest({
+      host,
+      port,
+      agent,
+      signal,
+      method,
+      path,
+      headers: { ...headers, ...hop.traceContext },
+    })
     let isSent = false
     const send = (): void => {
       isSent = true

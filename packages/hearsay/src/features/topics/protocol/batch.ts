@@ -12,6 +12,11 @@ export function costOf({ payloads, count }: Batch): number {
   return payloads.length + MESSAGE_COST * count
 }
 
+/** Returns the approximate memory of a batch's trace contexts, in bytes. */
+export function traceBytesOf({ traces }: Batch): number {
+  return traces === undefined ? 0 : traces.reduce((sum, { context }) => sum + 64 + context.length, 0)
+}
+
 /** Returns the sequence number of a batch's last message. */
 export function lastOf({ first, count }: Batch): number {
   return first + count - 1
@@ -19,12 +24,12 @@ export function lastOf({ first, count }: Batch): number {
 
 /** Returns the part of a well-formed batch that follows `sequence`, which precedes its last message. A part is unsigned. */
 export function tailOf(batch: Batch, sequence: number): Batch {
-  const { first, count, after, payloads } = batch
+  const { first, count, after, payloads, traces } = batch
   const skipped = sequence + 1 - first
   if (skipped <= 0) return batch
   const reader = new VarintReader(payloads)
   for (let i = 0; i < skipped; i++) reader.skip(reader.next())
-  return { first: first + skipped, count: count - skipped, after, payloads: payloads.subarray(reader.at) }
+  return { first: first + skipped, count: count - skipped, after, payloads: payloads.subarray(reader.at), traces }
 }
 
 /** Encodes the `payloads` of a batch, in a buffer of its own unless a slab is given. */

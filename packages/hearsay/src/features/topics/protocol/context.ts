@@ -1,12 +1,11 @@
-import type { Env, PeerId } from '../../../core/env.ts'
-import type { Peers } from '../../../core/ports.ts'
+import type { Env } from '../../../core/env.ts'
 import type { Signatures } from '../../../core/signatures.ts'
 import type { Tracer } from './tracing/tracer.ts'
 import type { TopicEvent } from './events.ts'
 import type { TopicProtocolMessage } from './messages.ts'
 import type { RetentionOptions } from './options.ts'
 import type { Retention } from './retention.ts'
-import type { Router } from './router.ts'
+import type { Router, TopicPeers } from './router.ts'
 
 /** The interval at which unfinished work is checked. Timeouts are counted in these ticks. */
 export const TICK_MS = 250
@@ -16,7 +15,7 @@ export interface TopicNode {
   readonly name: string
   readonly instance: number
   /** The other live members that speak the protocol. */
-  readonly peers: Peers & { instanceOf(peer: PeerId): number | undefined }
+  readonly peers: TopicPeers
   /** Returns a monotonic time in milliseconds that, unlike `Env.now`, advances while the node is paused. */
   readonly clock: () => number
   readonly tracer: Pick<Tracer, 'onArrival' | 'onDuplicate'>

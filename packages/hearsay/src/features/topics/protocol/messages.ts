@@ -22,6 +22,8 @@ export const MAX_SUBSCRIPTIONS = 100_000
 export const MAX_SEQUENCE = 0x10_0000_0000_0000
 /** The most causal dependencies of one batch. */
 export const MAX_DEPENDENCIES = 512
+/** The most messages that a publisher puts in one batch. */
+export const BATCH_MESSAGES = 256
 /** The most subscribers that one batch can name for forwarding. */
 export const MAX_FORWARD = 4096
 /** The most streams in one acknowledgment. */
@@ -86,6 +88,14 @@ export interface Batch {
   readonly sentAt?: number | undefined
   /** In strict mode, the publisher's signature. */
   readonly signature?: Uint8Array | undefined
+  /** The trace contexts of the traced messages. They are not signed, because members of version 1 do not get them. */
+  readonly traces?: readonly MessageTrace[] | undefined
+}
+
+/** The packed trace context of the message with a sequence number. */
+export interface MessageTrace {
+  readonly sequence: number
+  readonly context: string
 }
 
 /** A batch on its way to a subscriber. */

@@ -9,11 +9,14 @@ import {
   record,
   repeatedText,
   TEXT,
+  trailing,
   UINT,
 } from '../../../core/fields.ts'
 import type { Codecs, Protocol } from '../../../core/protocol.ts'
+import { PACKED_TRACE_CONTEXT } from '../../../core/trace-context.ts'
 import type { TopicEvent } from './events.ts'
 import {
+  BATCH_MESSAGES,
   type Departures,
   type DirectMessage,
   MAX_ACKS,
@@ -73,6 +76,7 @@ const DIRECT_CODECS: Codecs<DirectMessage> = {
     payloads: BYTES,
     sentAt: optional(UINT),
     signature: optional(BYTES),
+    traces: trailing(list(record({ sequence: UINT, context: PACKED_TRACE_CONTEXT }), BATCH_MESSAGES)),
   }),
   [TOPIC_TAGS.ack]: record({
     publisher: UINT,
@@ -130,7 +134,8 @@ const DIRECT: Field<DirectMessage> = {
 export const TOPIC_PROTOCOL: Protocol<TopicProtocolMessage, TopicEvent> = {
   name: 'topics',
   id: 15,
-  version: 1,
+  version: 2, // adds `traces`
+  minVersion: 1,
   tags: TOPIC_TAGS,
   codecs: {
     ...DIRECT_CODECS,

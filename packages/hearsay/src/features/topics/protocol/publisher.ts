@@ -5,12 +5,14 @@ import { isRetryDue, TICK_MS, type TopicContext } from './context.ts'
 import type { StreamInfo } from './events.ts'
 import {
   type Ack,
+  BATCH_MESSAGES,
   type Data,
   type Dependency,
   type Hello,
   MAX_FILTER_HASHES,
   MAX_FORWARD,
   MAX_SUBSCRIPTIONS,
+  type MessageTrace,
   type Request,
   type Subscriptions,
   TOPIC_TAGS,
@@ -25,7 +27,6 @@ import { StallBudget } from './stall-budget.ts'
 
 /** A batch is sent as soon as it is this large. */
 const BATCH_BYTES = 32 * 1024
-const BATCH_MESSAGES = 256
 /** A subscriber that has acknowledged nothing for this many ticks is sent the stream's status. */
 const PROBE_TICKS = 4
 /** After this many ticks it is no longer waited for, and no longer forwards batches. */
@@ -107,6 +108,7 @@ interface Outbox extends StreamInfo {
   readonly isBestEffort: boolean
   sequence: number
   payloads: Uint8Array[]
+  traces: MessageTrace[] | undefined
   bytes: number
   isCausal: boolean
 }
@@ -230,6 +232,7 @@ export class Publisher {
     payload: Uint8Array,
     mode: PublishMode,
     isSubscribed: boolean,
+    traceContext?: string,
   ): { id: number; sequence: number } {
     const { counters, env } = this.#context
     const outbox = this.#outbox(topic, mode === 'best-effort')
@@ -240,11 +243,22 @@ export class Publisher {
     outbox.bytes += payload.length
     outbox.isCausal ||= mode === 'causal'
     const sequence = ++outbox.sequence
+    const trace = traceContext === undefined ? undefined : { sequence, context: traceContext }
+    if (trace !== undefined) {
+      ;(outbox.traces ??= []).push(trace)
+      outbox.bytes += trace.context.length
+    }
     counters.delivered++
     outbox.stream.published++
     if (isFull || outbox.payloads.length === BATCH_MESSAGES) this.#send(outbox)
     if (isSubscribed) {
-      const batch = { first: sequence, count: 1, after: [], payloads: joinPayloads([payload], slab) }
+      const batch = {
+        first: sequence,
+        count: 1,
+        after: [],
+        payloads: joinPayloads([payload], slab),
+        traces: trace && [trace],
+      }
       env.emit({ type: 'batch', stream: outbox, batch, hops: 0, isNew: true, isInOrder: true })
     }
     return { id: outbox.id, sequence }
@@ -411,7 +425,18 @@ export class Publisher {
     if (known !== undefined) return known
     const { publisher, name, log } = stream
     const id = streamId(publisher, topic, isBestEffort)
-    const outbox = { stream, topic, publisher, name, id, isBestEffort, payloads: [], bytes: 0, isCausal: false }
+    const outbox = {
+      stream,
+      topic,
+      publisher,
+      name,
+      id,
+      isBestEffort,
+      payloads: [],
+      traces: undefined,
+      bytes: 0,
+      isCausal: false,
+    }
     if (isBestEffort) {
       this.discover()
       return (stream.bestEffort = { ...outbox, sequence: this.#evictedSequence })
@@ -491,11 +516,13 @@ export class Publisher {
       after: outbox.isCausal ? this.#received.dependenciesOf(topic) : [],
       payloads: joinPayloads(payloads),
       sentAt: Math.floor(now),
+      traces: outbox.traces,
     }
     if (signatures !== undefined) data = { ...data, signature: signatures.signStatement(statementOf(signatures, data)) }
     this.#unsent.delete(outbox)
     stream.usedAt = Math.max(stream.usedAt, now)
     outbox.payloads = []
+    outbox.traces = undefined
     outbox.bytes = 0
     outbox.isCausal = false
     tracer.onArrival(outbox.id, data, env.self, 0)

@@ -1,5 +1,5 @@
 import type { PeerId } from '../../../core/env.ts'
-import { costOf, lastOf } from './batch.ts'
+import { costOf, lastOf, traceBytesOf } from './batch.ts'
 import type { Batch } from './messages.ts'
 import type { RetentionOptions } from './options.ts'
 import type { Tree } from './router.ts'
@@ -96,9 +96,9 @@ export class BatchLog {
   }
 
   /** @internal Use {@link Retention.append}. */
-  append({ first, count, after, payloads, sentAt, signature }: Batch, time: number, tree?: Tree): void {
+  append({ first, count, after, payloads, sentAt, signature, traces }: Batch, time: number, tree?: Tree): void {
     const at = Math.max(time, this.at)
-    const batch = { first, count, after, payloads, sentAt, signature, at, offset: this.cost, tree }
+    const batch = { first, count, after, payloads, sentAt, signature, traces, at, offset: this.cost, tree }
     if (first === 1) this.#startedAt = batch.at
     this.#batches.push(batch)
     this.bytes += sizeOf(batch)
@@ -203,6 +203,9 @@ function oldestAt(log: BatchLog): number {
   return log.oldest?.at ?? Number.POSITIVE_INFINITY
 }
 
-function sizeOf({ payloads, after, signature }: Batch): number {
-  return BATCH_OVERHEAD + payloads.length + (signature?.length ?? 0) + DEPENDENCY_BYTES * after.length
+function sizeOf(batch: Batch): number {
+  const { payloads, after, signature } = batch
+  return (
+    BATCH_OVERHEAD + payloads.length + (signature?.length ?? 0) + DEPENDENCY_BYTES * after.length + traceBytesOf(batch)
+  )
 }

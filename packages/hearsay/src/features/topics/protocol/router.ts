@@ -26,16 +26,22 @@ export interface Tree {
   readonly hasHub: boolean
 }
 
+/** The members that speak the protocol. */
+export interface TopicPeers extends Peers {
+  instanceOf(peer: PeerId): number | undefined
+  versionOf?(peer: PeerId): number | undefined
+}
+
 /** Chooses the path of each message: direct, through a tree of subscribers, or around a broken path. */
 export class Router {
   readonly #env: Env<TopicProtocolMessage>
-  readonly #peers: Peers
+  readonly #peers: TopicPeers
   readonly #counters: { sent: number }
   readonly #routes = new Map<PeerId, { readonly via: PeerId; readonly until: number }>()
   readonly #hasDetours: boolean
 
   /** @param hasDetours - False in strict mode, because the member in the middle could speak for either end. */
-  constructor(env: Env<TopicProtocolMessage>, peers: Peers, counters: { sent: number }, hasDetours: boolean) {
+  constructor(env: Env<TopicProtocolMessage>, peers: TopicPeers, counters: { sent: number }, hasDetours: boolean) {
     this.#hasDetours = hasDetours
     this.#env = env
     this.#peers = peers
@@ -49,7 +55,7 @@ export class Router {
     const route = this.#routes.size === 0 ? undefined : this.#routes.get(to)
     const routeMs = route === undefined ? 0 : Math.ceil(route.until - this.#env.now())
     if (route !== undefined && routeMs > 0) this.#relay(route.via, to, message, routeMs)
-    else this.#env.send(to, message, channel)
+    else this.#env.send(to, this.#readableBy(to, message), channel)
   }
 
   /**
@@ -84,7 +90,11 @@ export class Router {
     if (!this.#hasDetours || !this.#peers.includes(peer)) return undefined
     if (!relay.isSecondHop) {
       if (message.tag === TOPIC_TAGS.data) this.#counters.sent += message.count
-      this.#env.send(peer, { ...relay, peer: from, isSecondHop: true }, 'connection')
+      this.#env.send(
+        peer,
+        { ...relay, peer: from, isSecondHop: true, message: this.#readableBy(peer, message) },
+        'connection',
+      )
       return undefined
     }
     const now = this.#env.now()
@@ -101,7 +111,13 @@ export class Router {
   }
 
   #relay(via: PeerId, peer: PeerId, message: DirectMessage, routeMs: number): void {
-    this.#env.send(via, { tag: TOPIC_TAGS.relay, peer, isSecondHop: false, routeMs, message }, 'connection')
+    const relay = { tag: TOPIC_TAGS.relay, peer, isSecondHop: false, routeMs, message: this.#readableBy(via, message) }
+    this.#env.send(via, relay, 'connection')
+  }
+
+  #readableBy(peer: PeerId, message: DirectMessage): DirectMessage {
+    const isTraced = message.tag === TOPIC_TAGS.data && message.traces !== undefined
+    return isTraced && this.#peers.versionOf?.(peer) === 1 ? { ...message, traces: undefined } : message
   }
 }
 

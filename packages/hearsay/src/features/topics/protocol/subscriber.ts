@@ -271,7 +271,7 @@ export class Subscriber implements PublisherListener {
       tracer.onDuplicate(stream.id, data)
       return this.#ackLater(stream)
     }
-    const { first, count, after, payloads, sentAt, signature } = unseen
+    const { first, count, after, payloads, sentAt, signature, traces } = unseen
     const isLive = data.hops > 0
     // a live batch was sent because the publisher knew of the subscription, so the stream starts no later
     if (stream.log === undefined && first === 1 && isLive) this.#open(stream, 0)
@@ -281,7 +281,7 @@ export class Subscriber implements PublisherListener {
       const hops = isLive ? data.hops : undefined
       // a false age would hide the batch from the handles that were opened since
       const at = clock() - (isDirect || signatures === undefined ? data.ageMs : 0)
-      stream.pending.set(first, { first, count, after, payloads, sentAt, signature, at, hops, isNew: true })
+      stream.pending.set(first, { first, count, after, payloads, sentAt, signature, traces, at, hops, isNew: true })
       if (!isDirect) this.#forward(data)
       this.#addPending(stream, costOf(unseen))
       tracer.onArrival(stream.id, data, from, hops)

@@ -1,5 +1,10 @@
-import type { HearsayNode, Logger, Member, NodeEvent } from 'hearsay'
 import { BoundedMap } from 'hearsay-common'
+import { safely } from 'hearsay-common/io'
+import type { BaseNodeEvent, Logger, Member } from '../node/api.ts'
+import type { EventOf, Plugin } from '../node/plugin.ts'
+import type { DefaultPlugin } from './default-plugins.ts'
+
+type NodeEvent = BaseNodeEvent | EventOf<DefaultPlugin>
 
 /** At most this many lines of one kind are written per window. More repetitions would add no information. */
 const MAX_LINES = 20
@@ -18,7 +23,7 @@ export class LogLineLimiter {
   readonly #now: () => number
 
   /** @param now - The clock, in milliseconds. */
-  constructor(now: () => number = () => performance.now()) {
+  constructor(now: () => number) {
     this.#now = now
   }
 
@@ -43,31 +48,35 @@ export class LogLineLimiter {
  * Logs one line per cluster event, with a rate limit per member and kind. Payloads and tags are omitted because they
  * may be secret.
  */
-export function logEvents(node: HearsayNode, logger: Logger, signal: AbortSignal): void {
-  void follow(node.events({ signal }), node.members(), rateLimited(logger))
+export function eventLog(logger: Logger): Plugin {
+  return {
+    name: 'event-log',
+    setup(context) {
+      const limited = rateLimited(logger, () => context.host.now())
+      const instances = new Map<string, string | undefined>()
+      context.onEvent((baseEvent) => {
+        const event = baseEvent as NodeEvent
+        if (event.type === 'update' && isRestart(event.member, instances.get(event.member.name)))
+          limited.info({ member: event.member.name, address: event.member.address }, 'member restarted')
+        else if (event.type !== 'join' || !event.member.self) logEvent(event, limited)
+        if (event.type === 'join' || event.type === 'update') instances.set(event.member.name, event.member.instance)
+        else if (event.type === 'reap') instances.delete(event.member.name)
+      })
+      return {}
+    },
+  }
 }
 
 /** Wraps a logger with a rate limit. */
-function rateLimited(logger: Logger): Logger {
-  const limiter = new LogLineLimiter()
+function rateLimited(logger: Logger, now: () => number): Logger {
+  const limiter = new LogLineLimiter(now)
   const at =
     (level: keyof Logger) =>
     (fields: { readonly member?: string }, message: string): void => {
       const missed = limiter.take(`${message} ${fields.member ?? ''}`)
-      if (missed !== undefined) logger[level](missed === 0 ? fields : { ...fields, missed }, message)
+      if (missed !== undefined) safely(() => logger[level](missed === 0 ? fields : { ...fields, missed }, message))
     }
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
-}
-
-async function follow(events: AsyncIterable<NodeEvent>, members: readonly Member[], logger: Logger): Promise<void> {
-  const instances = new Map(members.map(({ name, instance }) => [name, instance]))
-  for await (const event of events) {
-    if (event.type === 'update' && isRestart(event.member, instances.get(event.member.name)))
-      logger.info({ member: event.member.name, address: event.member.address }, 'member restarted')
-    else logEvent(event, logger)
-    if (event.type === 'join' || event.type === 'update') instances.set(event.member.name, event.member.instance)
-    else if (event.type === 'reap') instances.delete(event.member.name)
-  }
 }
 
 function isRestart({ instance }: Member, previous: string | undefined): boolean {
@@ -97,8 +106,6 @@ function logEvent(event: NodeEvent, logger: Logger): void {
       return event.storm.isActive ? logger.warn(event.storm, 'storm started') : logger.info(event.storm, 'storm ended')
     case 'selfRefute':
       return logger.warn({ incarnation: event.incarnation }, 'refuted a suspicion about this node')
-    case 'gap':
-      return logger.warn({ missed: event.missed }, 'events arrived faster than they could be logged')
     case 'broadcast-gap':
       return logger.warn({ ...event.gap }, 'broadcasts may have been missed')
     case 'suspect':
@@ -122,10 +129,16 @@ function logEvent(event: NodeEvent, logger: Logger): void {
     }
     case 'conflict':
       return logger.warn({ member: event.member.name, claimant: event.claimant }, MESSAGES.conflict)
-    default: {
+    case 'join':
+    case 'leave':
+    case 'fail':
+    case 'update':
+    case 'refute':
+    case 'reap': {
       const { name, address } = event.member
-      return logger.info({ member: name, address }, MESSAGES[event.type])
+      return logger[event.type === 'fail' ? 'warn' : 'info']({ member: name, address }, MESSAGES[event.type])
     }
+    default: // the event of another plugin
   }
 }
 

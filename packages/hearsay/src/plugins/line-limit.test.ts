@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { LogLineLimiter } from './log-events.ts'
+import { LogLineLimiter } from './event-log.ts'
 
 describe('LogLineLimiter', () => {
   it('allows 20 lines of a kind per 10 seconds, then reports how many it suppressed', () => {

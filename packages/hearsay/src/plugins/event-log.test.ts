@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import type { Member } from '../../../hearsay/src/node/api.ts'
-import type { NodeEvent } from '../../../hearsay/src/plugins/plan-node.ts'
-import type { HearsayNode } from '../../../hearsay/src/plugins/plan-node.ts'
-import { logEvents } from './log-events.ts'
+import type { Member } from '../node/api.ts'
+import { eventLog } from './event-log.ts'
+import type { NodeEvent } from './plan-node.ts'
 
 const member = {
   name: 'web-1',
@@ -12,41 +11,34 @@ const member = {
 } as unknown as Member
 
 /** Returns the log lines for these events, as "level message {fields}". */
-async function logged(...events: readonly NodeEvent[]): Promise<string[]> {
+function logged(...events: readonly NodeEvent[]): string[] {
   const lines: string[] = []
   const at = (level: string) => (fields: object, message: string) =>
     void lines.push(`${level} ${message} ${JSON.stringify(fields)}`)
   const logger = { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
-  let markRead = (): void => {}
-  const read = new Promise<void>((resolve) => {
-    markRead = resolve
-  })
-  async function* stream(): AsyncGenerator<NodeEvent> {
-    for (const event of events) yield await Promise.resolve(event)
-    markRead()
-  }
-  logEvents({ events: stream, members: () => [member] } as unknown as HearsayNode, logger, new AbortController().signal)
-  await read
+  const onEvent = (listener: (event: NodeEvent) => void): void => events.forEach(listener)
+  eventLog(logger).setup({ host: { now: () => 0 }, onEvent } as never)
   return lines
 }
 
-describe('logEvents', () => {
-  it('logs one line per member change, with the member’s name', async () => {
+describe('the log of events', () => {
+  it('logs one line per member change, with the member’s name', () => {
     const types = ['join', 'leave', 'fail', 'update', 'refute', 'reap'] as const
-    const lines = await logged(...types.map((type): NodeEvent => ({ type, at: 0, member })))
+    const lines = logged(...types.map((type): NodeEvent => ({ type, at: 0, member })))
     const fields = '{"member":"web-1","address":"10.0.0.1:7946"}'
     expect(lines).toEqual([
       `info member joined ${fields}`,
       `info member left ${fields}`,
-      `info member failed ${fields}`,
+      `warn member failed ${fields}`,
       `info member tags updated ${fields}`,
       `info member refuted ${fields}`,
       `info member reaped ${fields}`,
     ])
   })
 
-  it('tells a restart from a change of tags', async () => {
-    const lines = await logged(
+  it('tells a restart from a change of tags', () => {
+    const [, ...lines] = logged(
+      { type: 'join', at: 0, member },
       { type: 'update', at: 0, member: { ...member, instance: 'b' } },
       { type: 'update', at: 0, member: { ...member, instance: 'b' } },
       { type: 'join', at: 0, member: { ...member, instance: 'c' } },
@@ -60,8 +52,8 @@ describe('logEvents', () => {
     ])
   })
 
-  it('warns about events that may need attention', async () => {
-    const lines = await logged(
+  it('warns about events that may need attention', () => {
+    const lines = logged(
       { type: 'suspect', at: 0, member, from: 'web-2' },
       { type: 'conflict', at: 0, member, claimant: '10.0.0.9:7946' },
       { type: 'selfRefute', at: 0, incarnation: 4 },
@@ -75,11 +67,11 @@ describe('logEvents', () => {
     ])
   })
 
-  it('warns about a partition, and logs its healing', async () => {
+  it('warns about a partition, and logs its healing', () => {
     const view = { members: 5, missing: ['web-2'], brokenLinks: [] }
     const progress = { phase: 'membership', done: 3, total: 5 } as const
     const report = { returned: ['web-2'], missingMs: 9000, phases: [{ ...progress, ms: 900 }], isComplete: true }
-    const lines = await logged(
+    const lines = logged(
       { type: 'partition', at: 0, view: { ...view, quorumStatus: 'minority' } },
       { type: 'partition', at: 0, view: { ...view, quorumStatus: 'majority' } },
       { type: 'linkBroken', at: 0, link: { from: 'web-1', to: 'web-2', isOneWay: true, isBroken: true } },
@@ -95,17 +87,17 @@ describe('logEvents', () => {
     ])
   })
 
-  it('rate-limits repeated events per member', async () => {
+  it('rate-limits repeated events per member', () => {
     const updates = Array.from({ length: 30 }, (): NodeEvent => ({ type: 'update', at: 0, member }))
     const other = { ...member, name: 'web-2' }
-    const lines = await logged(...updates, { type: 'update', at: 0, member: other })
+    const lines = logged(...updates, { type: 'update', at: 0, member: other })
     expect(lines.filter((line) => line.includes('web-1'))).toHaveLength(20)
     expect(lines.filter((line) => line.includes('web-2'))).toHaveLength(1)
   })
 
-  it('omits payloads, tags, and warnings that the node has already logged', async () => {
+  it('omits payloads, tags, and warnings that the node has already logged', () => {
     const payload = Buffer.from('secret')
-    const lines = await logged(
+    const lines = logged(
       { type: 'event', at: 0, event: { name: 'deploy', ltime: 3, coalesce: false, payload } },
       { type: 'transport', at: 0, member, transport: 'datagram', isUp: false },
       { type: 'health', at: 0, score: 1 },

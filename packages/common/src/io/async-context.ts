@@ -1,0 +1,75 @@
+import { EventEmitter } from 'events'
+
+type Callback = (...args: never[]) => unknown
+type Listener = ((...args: unknown[]) => unknown) & { listener?: unknown }
+
+/** Undefined in a browser, which has no asynchronous context. */
+const AsyncResource = globalThis.process?.getBuiltinModule?.('async_hooks')?.AsyncResource
+/** Node.js cannot create an empty context, so the one in which this module was loaded stands in for it. */
+const root = AsyncResource && new AsyncResource('hearsay')
+
+/** Calls `action` outside of the caller's asynchronous context, so that what it starts belongs to no request. */
+export function detached<T>(action: () => T): T {
+  return root === undefined ? action() : root.runInAsyncScope(action)
+}
+
+/** Returns a function that calls `callback` in the current asynchronous context. `AsyncResource.bind` is much slower. */
+export function bindContext<F extends Callback>(callback: F): F {
+  if (AsyncResource === undefined) return callback
+  const scope = new AsyncResource('hearsay', { requireManualDestroy: true })
+  return function (this: unknown, ...args: never[]) {
+    return scope.runInAsyncScope(callback as unknown as Listener, this, ...args)
+  } as F
+}
+
+/** Returns a copy of some options, whose functions are bound to the current asynchronous context. */
+export function bindCallbacks<Options extends object>(options: Options): Options {
+  const bound = { ...options }
+  // a Standard Schema can be a function
+  for (const [name, value] of Object.entries(bound))
+    if (typeof value === 'function' && name !== 'codec') Reflect.set(bound, name, bindContext(value as Callback))
+  return bound
+}
+
+/**
+ * An `EventEmitter` whose listeners run in the asynchronous context in which they were added, whoever emits. A subclass may
+ * have a method `wrapListener(event, listener)`, whose result runs in that context in place of the listener.
+ */
+export const ContextEmitter = class extends EventEmitter {
+  override addListener(event: string | symbol, listener: Listener): this {
+    return super.addListener(event, bindListener(this, event, listener, false))
+  }
+
+  override on(event: string | symbol, listener: Listener): this {
+    return this.addListener(event, listener)
+  }
+
+  override once(event: string | symbol, listener: Listener): this {
+    return super.addListener(event, bindListener(this, event, listener, true))
+  }
+
+  override prependListener(event: string | symbol, listener: Listener): this {
+    return super.prependListener(event, bindListener(this, event, listener, false))
+  }
+
+  override prependOnceListener(event: string | symbol, listener: Listener): this {
+    return super.prependListener(event, bindListener(this, event, listener, true))
+  }
+} as typeof EventEmitter
+
+/** The property `listener` is how `EventEmitter` finds a wrapped listener in `off()` and `listeners()`. */
+function bindListener(emitter: EventEmitter, event: string | symbol, listener: Listener, isOnce: boolean): Listener {
+  if (typeof listener !== 'function') return listener // `EventEmitter` rejects it
+  const wrap = Reflect.get(emitter, 'wrapListener') as ((event: unknown, listener: Listener) => Listener) | undefined
+  const call = wrap?.call(emitter, event, listener) ?? listener
+  let hasFired = false
+  const callOnce: Listener = (...args) => {
+    if (hasFired) return undefined
+    hasFired = true
+    emitter.removeListener(event, bound)
+    return call.apply(emitter, args)
+  }
+  const inContext = bindContext(isOnce ? callOnce : call)
+  const bound: Listener = inContext === listener ? listener : Object.assign(inContext, { listener })
+  return bound
+}

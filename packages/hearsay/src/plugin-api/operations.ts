@@ -1,0 +1,101 @@
+import type { TracingChannel } from 'diagnostics_channel'
+import type { TraceContext } from '../core/trace-context.ts'
+import type { BaseNode } from '../node/base-node.ts'
+
+/** The fields that every operation has. */
+interface BaseOperation {
+  readonly node: BaseNode
+  /** What the sender has sent, if the operation is incoming. Otherwise, a subscriber to `start` sets what is to be sent. */
+  traceContext?: TraceContext | undefined
+  /**
+   * A subscriber to `start` may set a function that runs the operation, for example with a span as the active one. It must
+   * call `run` once, at once, and return its result.
+   */
+  around?: (<T>(run: () => T) => T) | undefined
+  /** Set when the operation has succeeded. */
+  result?: unknown
+  /** Set when the operation has failed. */
+  error?: unknown
+}
+
+/**
+ * The objects that hearsay publishes on the tracing channels of `node:diagnostics_channel`, by channel.
+ *
+ * @example
+ * import { subscribe } from 'node:diagnostics_channel'
+ * subscribe('tracing:hearsay:publish:start', (operation) => console.log((operation as Operations['hearsay:publish']).topic))
+ */
+export interface Operations {
+  /** A call of `topic.publish()` or `node.broadcast()`, whose topic is empty. */
+  'hearsay:publish': BaseOperation & { readonly topic: string; readonly bytes: number }
+  /** A call of a topic's `message` listener. */
+  'hearsay:message': BaseOperation & {
+    readonly topic: string
+    readonly bytes: number
+    readonly id: string
+    readonly from: string
+  }
+  /** A call of `node.request()`. */
+  'hearsay:request': BaseOperation & { readonly method: string; readonly member: string }
+  /** A call of a handler of `node.handle()`. */
+  'hearsay:handle': BaseOperation & { readonly method: string; readonly from: string }
+  /** A call of `ring.request()`, with all of its redirects and retries. */
+  'hearsay:ring-request': BaseOperation & { readonly ring: string; readonly key: string }
+  /** A call of a ring's `handle` function. */
+  'hearsay:ring-handle': BaseOperation & { readonly ring: string; readonly key: string; readonly from: string }
+  /** One attempt of `forwardToOwner()` to forward a request, until the response starts. It has the request's trace context. */
+  'hearsay:forward': BaseOperation & {
+    readonly method: string
+    readonly member: string
+    readonly host: string
+    readonly port: number
+  }
+}
+
+/** The tracing channel of one kind of operation. It has no subscribers in a browser. */
+export class OperationChannel<Name extends keyof Operations> {
+  readonly #channel: TracingChannel<unknown, object> | undefined
+
+  constructor(name: Name) {
+    this.#channel = globalThis.process?.getBuiltinModule?.('diagnostics_channel')?.tracingChannel(name)
+  }
+
+  /** Check it first, so that an operation that nobody observes allocates nothing. */
+  get hasSubscribers(): boolean {
+    if (this.#channel === undefined) return false
+    const { start, end, asyncStart, asyncEnd, error } = this.#channel
+    return (
+      start.hasSubscribers ||
+      end.hasSubscribers ||
+      asyncStart.hasSubscribers ||
+      asyncEnd.hasSubscribers ||
+      error.hasSubscribers
+    )
+  }
+
+  /** Like `tracePromise()` if `run` returns a promise, and otherwise like `traceSync()`. A callback may do either. */
+  trace<T>(operation: Operations[Name], run: (operation: Operations[Name]) => T): T {
+    const { start, end, asyncStart, asyncEnd, error: failed } = this.#channel as TracingChannel<unknown, object>
+    const onError = (error: unknown): never => {
+      operation.error = error
+      failed.publish(operation)
+      throw error
+    }
+    const onSettled = (): void => {
+      asyncStart.publish(operation)
+      asyncEnd.publish(operation)
+    }
+    const traced = (): T => {
+      try {
+        const result = operation.around === undefined ? run(operation) : operation.around(() => run(operation))
+        if (!(result instanceof Promise)) return (operation.result = result)
+        return result.then((value: unknown) => (operation.result = value), onError).finally(onSettled) as T
+      } catch (error) {
+        return onError(error)
+      } finally {
+        end.publish(operation)
+      }
+    }
+    return start.runStores(operation, traced) as T
+  }
+}
