@@ -147,7 +147,7 @@ export const CALLBACKS: Readonly<Record<string, (cluster: Cluster, recorder: Rec
   },
 
   async singletons({ a }, r) {
-    const onAbort = r.spy('signal of a task', undefined)
+    const onAbort = r.spy('signal of a task', undefined, 'task')
     const task = r.register('task', (record) =>
       a.singleton('cron', ({ signal }) => (record(), signal.addEventListener('abort', onAbort))),
     )

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { Member } from '../node/api.ts'
+import { virtualNetwork } from '../testing/index.ts'
 import { eventLog } from './event-log.ts'
+import { ring, singleton } from './index.ts'
 import type { NodeEvent } from './plan-node.ts'
 
 const member = {
@@ -57,13 +59,11 @@ describe('the log of events', () => {
       { type: 'suspect', at: 0, member, from: 'web-2' },
       { type: 'conflict', at: 0, member, claimant: '10.0.0.9:7946' },
       { type: 'selfRefute', at: 0, incarnation: 4 },
-      { type: 'gap', at: 0, missed: 7 },
     )
     expect(lines).toEqual([
       'warn member suspected {"member":"web-1","from":"web-2"}',
       'warn name conflict {"member":"web-1","claimant":"10.0.0.9:7946"}',
       'warn refuted a suspicion about this node {"incarnation":4}',
-      'warn events arrived faster than they could be logged {"missed":7}',
     ])
   })
 
@@ -109,6 +109,51 @@ describe('the log of events', () => {
       'info member reachability changed {"member":"web-1","transport":"datagram","isUp":false}',
       'debug health changed {"score":1}',
       'info member tags updated {"member":"web-1","address":"10.0.0.1:7946"}',
+    ])
+  })
+})
+
+describe('the logger of a node', () => {
+  it('gets one line for each join, handoff, leave and failure', async () => {
+    const net = virtualNetwork({ plugins: [ring(), singleton()] })
+    const lines: string[] = []
+    const start = async (name: string) => {
+      const write = (fields: { member?: string; keys?: number }, message: string): void =>
+        void lines.push(`${name}: ${message} ${fields.member ?? fields.keys ?? ''}`.trim())
+      const logger = { debug() {}, info: write, warn: write, error: write }
+      const node = await net.createNode({ name, logger, join: name === 'a' ? [] : 'a' })
+      node.singleton('cron', () => {})
+      return node
+    }
+    const a = await start('a')
+    a.ring('carts', { state: new Map([1, 2, 3].map((key) => [`${key}`, key])) })
+    await net.advance(3000)
+    const b = await start('b')
+    const carts = b.ring('carts', { state: new Map(), weight: 0 })
+    await net.advance(3000)
+    carts.setWeight(1e-9)
+    await net.settle(a.leave())
+    await net.advance(3000)
+    const c = await net.createNode({ name: 'c', join: 'b' })
+    await net.advance(3000)
+    net.crash(c)
+    await net.advance(30_000)
+    expect(lines.filter((line) => !/suspected|reachability/.test(line)).sort()).toEqual([
+      ...[
+        'a: handover finished',
+        'a: keys handed over 3',
+        'a: member joined b',
+        'a: singleton started',
+        'a: singleton stopped',
+      ],
+      ...[
+        'b: keys taken over 3',
+        'b: member failed c',
+        'b: member joined a',
+        'b: member joined c',
+        'b: member left a',
+        'b: singleton started',
+      ],
     ])
   })
 })

@@ -1,31 +1,37 @@
 /** Reports a node's activity to OpenTelemetry. Needs the package `@opentelemetry/api`. */
-import { type MeterProvider, metrics } from '@opentelemetry/api'
+import { type MeterProvider, metrics, trace, type TracerProvider } from '@opentelemetry/api'
 import { checkOptions, withMethods } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
 import { VERSION } from '../../node/version.ts'
 import { exportMetrics } from './metrics.ts'
+import { createSpans } from './spans.ts'
 
 /** Options for {@link openTelemetry}. */
 export interface OpenTelemetryOptions {
+  /** Receives the spans. Default: the global provider. */
+  readonly tracerProvider?: TracerProvider | undefined
   /** Receives the metrics. Default: the global provider at the time when the node is created. */
   readonly meterProvider?: MeterProvider | undefined
 }
 
 /**
- * A plugin that exports the node's metrics, under the same names as `hearsay/prom-client`. Start the SDK before you create
- * the node.
+ * A plugin that creates spans for topics, requests, rings and forwarded HTTP, and carries the W3C trace context between
+ * members. It also exports the node's metrics, under the same names as `hearsay/prom-client`. Start the SDK before you
+ * create the node.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example
  * const node = await createNode({ plugins: [openTelemetry()] })
  */
 export function openTelemetry(options: OpenTelemetryOptions = {}): Plugin {
-  const { meterProvider = metrics } = checkOptions(options, {
+  const { tracerProvider = trace, meterProvider = metrics } = checkOptions(options, {
+    tracerProvider: withMethods('a TracerProvider', 'getTracer'),
     meterProvider: withMethods('a MeterProvider', 'getMeter'),
   })
   return {
     name: 'opentelemetry',
     setup(context) {
+      createSpans(context, tracerProvider.getTracer('hearsay', VERSION))
       exportMetrics(context, meterProvider.getMeter('hearsay', VERSION))
       return {}
     },

@@ -134,10 +134,12 @@ export class Channel {
         else reject(error)
       }
       const call: Call = { waiting: undefined, nextParts: new Map(), onFrames, settle }
-      const timer = setTimeout(() => {
-        const names = call.waiting === undefined ? 'the seeds' : [...call.waiting].map(({ name }) => name).join(', ')
-        settle(new HearsayError('ERR_TIMEOUT', `timeout reached: no response from ${names} within ${timeoutMs} ms`))
-      }, timeoutMs)
+      const timer = detached(() =>
+        setTimeout(() => {
+          const names = call.waiting === undefined ? 'the seeds' : [...call.waiting].map(({ name }) => name).join(', ')
+          settle(new HearsayError('ERR_TIMEOUT', `timeout reached: no response from ${names} within ${timeoutMs} ms`))
+        }, timeoutMs),
+      )
       this.#calls.set(info.id, call)
       this.#publisher.publish(payload).then(() => this.#review(call), settle)
       if (this.#hasJoined) this.#expect(call, info, false)

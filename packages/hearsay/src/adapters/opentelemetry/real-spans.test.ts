@@ -1,0 +1,58 @@
+import { hasSubscribers } from 'node:diagnostics_channel'
+import { SpanStatusCode } from '@opentelemetry/api'
+import { tracing } from '@opentelemetry/sdk-node'
+import { describe, expect, it } from 'vitest'
+import { virtualNetwork } from '../../testing/index.ts'
+import { openTelemetry } from './index.ts'
+
+async function traced(processor: Partial<tracing.SpanProcessor> = {}) {
+  const exporter = new tracing.InMemorySpanExporter()
+  const spanProcessors = [Object.assign(new tracing.SimpleSpanProcessor(exporter), processor)]
+  const plugins = [openTelemetry({ tracerProvider: new tracing.BasicTracerProvider({ spanProcessors }) })]
+  const net = virtualNetwork()
+  const node = await net.createNode({ name: 'a', plugins })
+  return { net, node, spans: () => exporter.getFinishedSpans() }
+}
+
+describe('the spans of a node', () => {
+  it('follow the conventions for messaging, and last as long as an asynchronous listener', async () => {
+    const { net, node, spans } = await traced()
+    node.topic('orders').on('message', async () => net.sleep(1000))
+    const { id } = await net.settle(node.topic('orders').publish('four'))
+    expect(spans().map(({ name }) => name)).toEqual(['publish orders'])
+    await net.advance(2000)
+    const shared = { 'messaging.system': 'hearsay', 'messaging.destination.name': 'orders', 'messaging.message.id': id }
+    expect(spans().map(({ attributes }) => attributes)).toMatchObject([
+      { ...shared, 'messaging.operation.type': 'send', 'messaging.message.body.size': 4 },
+      { ...shared, 'messaging.operation.type': 'process' },
+    ])
+    await net.settle(node.close())
+  })
+
+  it('record the code of an error on both sides, and leave out the calls of hearsay itself', async () => {
+    const { net, node, spans } = await traced()
+    node.handle('pay', () => Promise.reject(Object.assign(new Error('no funds'), { code: 'ERR_FUNDS' })))
+    await net.settle(Promise.allSettled([node.request('a', 'pay'), node.request('a', 'hearsay.topics.describe')]))
+    const span = { name: 'pay', attributes: { 'error.type': 'ERR_FUNDS' }, status: { code: SpanStatusCode.ERROR } }
+    expect(spans()).toMatchObject([span, span])
+    await net.settle(node.close())
+  })
+
+  it('end although the node has closed, which then has no subscriber left', async () => {
+    const { net, node, spans } = await traced()
+    node.handle('slow', async () => net.sleep(1000))
+    const pending = node.request('a', 'slow').catch(() => {})
+    await net.settle(Promise.all([node.close(), pending, net.sleep(2000)]))
+    expect([spans().length, hasSubscribers('tracing:hearsay:request:start')]).toEqual([2, false])
+  })
+
+  it.each(['onStart', 'onEnd'])('only cause a warning if %s() of a processor throws', async (method) => {
+    const { net, node } = await traced({ [method]: () => JSON.parse('{') as unknown })
+    const codes: string[] = []
+    node.on('warning', ({ code }) => codes.push(code))
+    node.handle('echo', (text) => text, { codec: 'text' })
+    expect(await net.settle(node.request('a', 'echo', 'hello', { codec: 'text' }))).toBe('hello')
+    expect(codes).toEqual(['ERR_CALLBACK'])
+    await net.settle(node.close())
+  })
+})
