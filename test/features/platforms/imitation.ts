@@ -82,7 +82,7 @@ export class Imitation implements Platform {
     for (const device of ['lo', 'eth0']) ip(`-n ${name} link set ${device} up`)
     ip(`-n ${name} route add default via ${this.#addressOf(1)}`)
     writeFileSync(`/run/${name}.hosts`, `127.0.0.1 localhost\n${this.#addressOf(id)} ${name} ${alias}\n`)
-    const script = `echo ${name} > /proc/sys/kernel/hostname && mount --bind /run/${name}.hosts /etc/hosts && exec "$0" dist/main.js`
+    const script = `echo ${name} > /proc/sys/kernel/hostname && umount /etc/hosts && mount --bind /run/${name}.hosts /etc/hosts && exec "$0" dist/main.js`
     const command = ['netns', 'exec', name, 'unshare', '--uts', 'sh', '-c', script, process.execPath]
     const child = new TestProcess('ip', command, this.#env, (line) => this.logLines.push(line))
     const container = { id, url: this.#urlOf(id, 3000), process: child, pending: 0 }

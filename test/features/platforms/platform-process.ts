@@ -44,7 +44,7 @@ function pm2(): Platform {
 let hasSpans = false
 createServer((request, response) => {
   void text(request).then((body) => {
-    hasSpans ||= request.url === '/v1/traces' && body.includes('hearsay') && body.includes('instrumentation-http')
+    hasSpans ||= request.url === '/v1/traces' && body.includes('rpc.system') && body.includes('instrumentation-http')
     response.end()
   }, Boolean)
 }).listen(4318)
