@@ -4,6 +4,7 @@ import { gossipsub, mailbox } from '../../packages/extras/src/index.ts'
 import {
   type CodecOption,
   GCounter,
+  type Handle,
   type HearsayNode,
   type LeaveResult,
   type WaitOptions,
@@ -191,6 +192,15 @@ const KINDS: Readonly<Record<string, Kind>> = {
     change: { because: 'it is immutable' },
     send: { because: 'it is a file, which need not fit in memory' },
   },
+  'handler of payloads': {
+    open: (node, options) => node.acceptPayloads(() => {}, options),
+    subject: 'payload "acceptPayloads"',
+    twice: 'ERR_BUSY',
+    needsCluster: true,
+    close: true,
+    change: MESSAGES,
+    send: NO_VALUES,
+  },
   mailbox: {
     open: (node, options) => node.mailbox('x', options),
     subject: 'mailbox "x"',
@@ -287,7 +297,10 @@ describe.each(Object.entries(KINDS))('the conventions of a %s', (_, kind) => {
   if (typeof twice === 'string')
     it(`opens twice with ${twice}, and again after close()`, async () => {
       const [node] = await pair()
-      await expect(open(node, { sginal: 1 } as Options)).rejects.toMatchObject(code('ERR_BAD_OPTION'))
+      await expect(open(node, { sginal: 1 } as Options)).rejects.toMatchObject({
+        code: 'ERR_BAD_OPTION',
+        option: 'sginal',
+      })
       await expect(open(node, { signal: AbortSignal.abort() })).rejects.toMatchObject(code('ERR_ABORTED'))
       const first = await open(node)
       const second = await open(node).catch((error: unknown) => error)
@@ -302,7 +315,7 @@ describe.each(Object.entries(KINDS))('the conventions of a %s', (_, kind) => {
       const closes = count(handle, 'close')
       await expect(handle.close({ timeoutMs: -1 })).rejects.toMatchObject(code('ERR_BAD_OPTION'))
       expect(handle.isClosed).toBe(false)
-      const [report, again] = await net.settle(Promise.all([handle.close(), handle.close()]))
+      const [report, again] = await net.settle(Promise.all([handle.close({ timeoutMs: Infinity }), handle.close()]))
       expect([report, closes.length, handle.isClosed]).toEqual([{ unconfirmed: [] }, 1, true])
       expect(again).toBe(report)
       await expect(handle.ready()).rejects.toMatchObject(code('ERR_CLOSED'))
@@ -381,6 +394,21 @@ describe.each(Object.entries(KINDS))('the conventions of a %s', (_, kind) => {
       expect(await exchange('json', Order, invalid)).toMatchObject({ received: [] })
     })
 
+    it('sends the output of its schema, and refuses one that would change a value each time', async () => {
+      const stripped = await exchange(v.object({ id: v.number() }), 'json', { id: 7, password: 'secret' })
+      expect(stripped).toEqual({ received: [{ id: 7 }], error: undefined })
+      const cents = v.pipe(
+        v.number(),
+        v.transform((amount) => 100 * amount),
+      )
+      expect(await exchange(cents, cents, 5)).toMatchObject({ received: [], error: { option: 'codec' } })
+    })
+
+    it('delivers no promise from a codec', async () => {
+      const codec = { encode: String, decode: () => Promise.reject(new Error('late')) }
+      expect(await exchange('text', codec, 'a')).toMatchObject({ received: [] })
+    })
+
     it('refuses an asynchronous schema', async () => {
       const schema = v.pipeAsync(
         v.number(),
@@ -411,5 +439,93 @@ describe('a request handler', () => {
       { unconfirmed: [] },
       { unconfirmed: [{ kind: 'request', name: 'sleep 60000', reason: 'timeout' }] },
     ])
+  })
+})
+
+describe('a handle that closes while its node leaves', () => {
+  /** Returns a ring whose keys the other node refuses for 15 seconds. */
+  async function stuckRing(options: Options): Promise<{ a: Node; handle: Handle; taken: Map<string, unknown> }> {
+    const [a, b] = await pair()
+    const [own, taken] = [new Map<string, unknown>(), new Map<string, unknown>()]
+    const handle = a.ring('x', { ...options, state: own, handle: (key) => void own.set(key, 1) })
+    await net.settle(handle.request('key'))
+    const backAt = net.now + 15_000
+    const state = {
+      keys: () => taken.keys(),
+      get: (key: string) => taken.get(key),
+      delete: (key: string) => taken.delete(key),
+      set: (key: string, value: unknown) =>
+        net.now < backAt ? Promise.reject(new Error('down')) : taken.set(key, value),
+    }
+    b.ring('x', { state })
+    await net.advance(500)
+    return { a, handle, taken }
+  }
+
+  it('gets the time of the leave', async () => {
+    const controller = new AbortController()
+    const { a, taken } = await stuckRing({ signal: controller.signal })
+    controller.abort()
+    expect([await net.settle(a.leave({ timeoutMs: 60_000 })), taken.size]).toEqual([{ unconfirmed: [] }, 1])
+  })
+
+  it('is in the report of the leave, once, if its own time is shorter', async () => {
+    const { a, handle } = await stuckRing({})
+    const reports = await net.settle(Promise.all([a.leave(), handle.close({ timeoutMs: 200 })]))
+    expect(reports).toMatchObject([0, 1].map(() => ({ unconfirmed: [{ kind: 'ring', name: 'x' }] })))
+  })
+
+  it('reports the same as the leave, if the time of the leave is shorter', async () => {
+    const [a] = await pair()
+    const handle = a.singleton('x', () => new Promise(() => {}))
+    await net.until(() => handle.isRunning)
+    const reports = await net.settle(Promise.all([handle.close({ timeoutMs: 30_000 }), a.leave({ timeoutMs: 200 })]))
+    expect(reports).toMatchObject([0, 1].map(() => ({ unconfirmed: [{ kind: 'singleton', name: 'x' }] })))
+  })
+
+  it('keeps its own timeout, even if the leave has begun to close it', async () => {
+    const [a, b] = await pair()
+    const [handle] = [a.crdt('x', GCounter), b.crdt('x', GCounter)]
+    await net.advance(2000)
+    net.partition([a], [b])
+    handle.value.add(1)
+    void a.leave()
+    await net.advance(10)
+    expect(await net.settle(handle.close({ timeoutMs: 200 }), 1000)).toMatchObject({ unconfirmed: [{ kind: 'crdt' }] })
+  })
+})
+
+describe('every handle', () => {
+  it('is a Handle', async () => {
+    const [a] = await pair()
+    const handles: Handle[] = [
+      a.topic('x'),
+      a.crdt('x', GCounter),
+      a.ring('x'),
+      a.cache('x'),
+      a.singleton('x', () => {}),
+    ]
+    handles.push(await net.settle(a.store('x')), await net.settle(a.mailbox('x')), a.aggregate('x'))
+    expect(handles.map(({ name }) => name).join('')).toBe('xxxxxxxx')
+  })
+})
+
+describe('a topic', () => {
+  it('rejects its paused publishes when it closes, but not those of another handle', async () => {
+    const [a, b] = await pair()
+    b.topic('x', { overflow: 'block', limit: 1 }).messages()
+    const [closing, staying] = [a.topic('x'), a.topic('x')]
+    await net.settle(closing.publish('fills the buffer'))
+    await net.advance(1000)
+    const results = Promise.allSettled([closing.publish('a'), staying.publish('b')])
+    await net.settle(closing.close())
+    expect(await net.settle(results)).toMatchObject([{ reason: code('ERR_CLOSED') }, { status: 'fulfilled' }])
+  })
+})
+
+describe('a cache', () => {
+  it('validates a loaded value that it does not share', async () => {
+    const prices = (await pair())[0].cache('x', { codec: v.number() })
+    await expect(net.settle(prices.wrap('key', () => 'free' as never))).rejects.toMatchObject(code('ERR_BAD_OPTION'))
   })
 })

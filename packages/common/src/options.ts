@@ -192,9 +192,13 @@ export function checkNoOptions(plugin: string, given: readonly unknown[], target
 }
 
 function describeUnknown(owner: string, name: string, known: readonly string[]): string {
-  const suggestion = known.find((option) => option === SYNONYMS[name]) ?? nearest(name, known)
+  const suggestion =
+    known.find((option) => option === SYNONYMS[name]) ??
+    nearest(name, known, Math.max(2, name.length >> 1)) ??
+    known.find((option) => option.startsWith(name))
   const kind = owner === '' ? 'option' : `${owner} option`
-  return `unknown ${kind} "${name}"; did you mean "${suggestion}"? Valid names: ${known.join(', ')}`
+  const hint = suggestion === undefined ? '.' : `; did you mean "${suggestion}"?`
+  return `unknown ${kind} "${name}"${hint} Valid names: ${known.join(', ')}`
 }
 
 function describeValue(value: unknown): string {

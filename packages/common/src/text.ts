@@ -31,9 +31,9 @@ export function plural(count: number, noun: string): string {
 }
 
 /** Returns the known name with the smallest edit distance to `name`. The first one wins a tie. */
-export function nearest(name: string, known: readonly string[]): string | undefined {
+export function nearest(name: string, known: readonly string[], maxDistance: number = Infinity): string | undefined {
   let best: string | undefined
-  let bestDistance = Number.POSITIVE_INFINITY
+  let bestDistance = maxDistance + 1
   for (const candidate of known) {
     const distance = editDistance(name, candidate)
     if (distance < bestDistance) [best, bestDistance] = [candidate, distance]

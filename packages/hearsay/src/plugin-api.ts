@@ -1,6 +1,7 @@
 /** What a plugin needs. The built-in plugins and `hearsay-extras` are written with it. It also loads in a browser. */
 
 // Plugins
+export type { ReadyCheck } from 'hearsay-common/io'
 export type { Signatures, Statement } from './core/signatures.ts'
 export type { Host } from './host/host.ts'
 export type { BaseNode } from './node/base-node.ts'

@@ -59,3 +59,39 @@ export function lifecycleOf(node: object): Lifecycle {
     Object.defineProperty(node, key, { value: { isStopping: false, beforeServers: new Map(), withServers: new Map() } })
   return Reflect.get(node, key) as Lifecycle
 }
+
+/** Makes the handles that close during a leave part of it: the leave waits for them, limits them and reports for them. */
+export class ClosingHandles {
+  /** The function that ends the handover, for each release that is in progress. */
+  readonly #releases = new Map<Promise<unknown>, () => void>()
+  #onUnconfirmed: ((state: UnconfirmedState) => void) | undefined
+  #isOverdue = false
+
+  get isLeaving(): boolean {
+    return this.#onUnconfirmed !== undefined
+  }
+
+  track(release: Promise<readonly UnconfirmedState[]>, abort: () => void): void {
+    const tracked: Promise<unknown> = release
+      .then((unconfirmed) => unconfirmed.forEach((state) => this.#onUnconfirmed?.(state)))
+      .catch(() => {}) // the caller of `close()` gets the error
+      .finally(() => this.#releases.delete(tracked))
+    this.#releases.set(tracked, abort)
+    if (this.#isOverdue) abort()
+  }
+
+  onLeave(onUnconfirmed: (state: UnconfirmedState) => void): void {
+    this.#onUnconfirmed = onUnconfirmed
+  }
+
+  /** Ends all handovers, because the leave has timed out or the node is closing. */
+  abort(): void {
+    this.#isOverdue = true
+    for (const abort of [...this.#releases.values()]) abort()
+  }
+
+  /** Returns `undefined` if no handle is closing. */
+  settled(): Promise<unknown> | undefined {
+    return this.#releases.size === 0 ? undefined : Promise.all(this.#releases.keys())
+  }
+}

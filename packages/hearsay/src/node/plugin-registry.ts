@@ -2,11 +2,17 @@ import { badOption, errorMessage, HearsayError, type NodeWarning } from 'hearsay
 import { forkSignal } from 'hearsay-common/io'
 import type { Host } from '../host/host.ts'
 import type { Finding } from '../transport/ports.ts'
-import { DEFAULT_LEAVE_TIMEOUT_MS, type Drain, type LeaveOptions, type UnconfirmedState } from './leave.ts'
+import {
+  ClosingHandles,
+  DEFAULT_LEAVE_TIMEOUT_MS,
+  type Drain,
+  type LeaveOptions,
+  type UnconfirmedState,
+} from './leave.ts'
 import type { AnyPlugin, PluginContext, PluginEvent } from './plugin.ts'
 
 /** The part of a plugin's context that is the same for all plugins of a node. */
-export type SharedContext = Omit<PluginContext<PluginEvent>, 'use' | 'hook' | 'stats' | 'diagnose'>
+export type SharedContext = Omit<PluginContext<PluginEvent>, 'use' | 'hook' | 'stats' | 'diagnose' | 'closingHandles'>
 
 const PHASES = ['start', 'leave', 'drain', 'closing', 'close'] as const
 type Phase = (typeof PHASES)[number]
@@ -31,6 +37,7 @@ export class PluginRegistry {
   /** Ordered so that a plugin's hooks follow those of the plugins it uses. */
   readonly #hooks: Hook[] = []
   readonly #draining = new AbortController()
+  readonly #closingHandles = new ClosingHandles()
   #onClosed = (): void => {}
   /** Ends every wait for a hook, because the timers that would end it stop with the node. */
   readonly #closed = new Promise<void>((resolve) => (this.#onClosed = resolve))
@@ -41,6 +48,7 @@ export class PluginRegistry {
   constructor(shared: SharedContext, plugins: readonly AnyPlugin[]) {
     this.#shared = shared
     this.#configured = new Map(plugins.map((plugin) => [plugin.name, plugin]))
+    this.#draining.signal.addEventListener('abort', () => this.#closingHandles.abort())
   }
 
   installAll(): void {
@@ -79,12 +87,21 @@ export class PluginRegistry {
     const cancelTimeout = host.schedule(timeoutMs, abort)
     if (signal?.aborted === true) abort()
     signal?.addEventListener('abort', abort)
+    const unconfirmed: UnconfirmedState[] = []
+    // a feature and its handle may both report a state
+    const ofHandles = new Set<string>()
+    const keyOf = ({ kind, name }: UnconfirmedState): string => `${kind} ${name}`
+    this.#closingHandles.onLeave((state) => {
+      if (unconfirmed.some((other) => keyOf(other) === keyOf(state))) return
+      ofHandles.add(keyOf(state))
+      unconfirmed.push(state)
+    })
     const wrapUp = new AbortController()
     const cancelWrapUp = host.schedule(0.4 * timeoutMs, () => wrapUp.abort())
     await this.#runInReverse('leave', timeoutMs / 2, wrapUp.signal)
     cancelWrapUp()
-    const unconfirmed: UnconfirmedState[] = []
     const report = (state: UnconfirmedState): void => {
+      if (ofHandles.delete(keyOf(state))) return
       unconfirmed.push(state)
       warn({ code: 'ERR_UNCONFIRMED', message: state.message, subject: `${state.kind} "${state.name}"` })
     }
@@ -116,6 +133,8 @@ export class PluginRegistry {
       }
     }
     await Promise.all(this.#hooks.filter(({ phase }) => phase === 'drain').map(run))
+    const closing = this.#closingHandles.settled()
+    if (closing !== undefined) await run({ plugin: 'handles', phase: 'drain', action: () => closing.then(() => {}) })
   }
 
   /** A hook that fails or is too slow causes a warning. */
@@ -156,6 +175,7 @@ export class PluginRegistry {
   #contextFor(name: string, hooks: Hook[]): PluginContext<PluginEvent> {
     return {
       ...this.#shared,
+      closingHandles: this.#closingHandles,
       use: (other) => this.#use(other) as never,
       hook: (phase: Phase, action: (drain: never) => void | Promise<void>) => {
         if (this.#installed.get(name) !== undefined) throw badPlugin(name, 'must register its hooks during setup')
@@ -203,5 +223,5 @@ function hookWarning({ plugin, phase }: Hook, error: unknown): NodeWarning {
 }
 
 function badPlugin(name: string, problem: string): HearsayError {
-  return badOption(`plugin "${name}" ${problem}`)
+  return badOption(`plugin "${name}" ${problem}`, 'plugins')
 }

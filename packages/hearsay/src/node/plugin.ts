@@ -22,7 +22,7 @@ import type { Keyring } from '../transport/keyring.ts'
 import type { DrainOptions, Finding } from '../transport/ports.ts'
 import type { BaseNodeEvent } from './api.ts'
 import type { BaseNode } from './base-node.ts'
-import type { Drain } from './leave.ts'
+import type { ClosingHandles, Drain } from './leave.ts'
 import type { SerfLayer, SwimLayer } from './membership-layers.ts'
 import type { NodeSettings } from './settings.ts'
 import type { Trust } from './trust.ts'
@@ -166,6 +166,8 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
   diagnose(check: () => readonly Finding[]): void
   /** @throws {HearsayError} `ERR_CLOSED` if the node is closed or closing. */
   assertOpen(): void
+  /** @internal For `Handle`. */
+  readonly closingHandles: ClosingHandles
 }
 
 /**

@@ -35,8 +35,8 @@ export type CodecName = 'bytes' | 'text' | 'json' | 'structured'
 /**
  * A schema of zod, valibot, ArkType or any other library that implements [Standard Schema](https://standardschema.dev).
  *
- * As a codec, it carries values as JSON and validates each one that arrives. The sender first checks that the receivers
- * will accept the value. The schema must be synchronous, because reads are.
+ * As a codec, it carries values as JSON and validates each one that arrives. The sender validates the value too,
+ * and sends the schema's output, which the schema must accept unchanged. The schema must be synchronous, because reads are.
  */
 export interface StandardSchema<T = unknown> {
   readonly '~standard': {
@@ -128,7 +128,14 @@ export function resolveCodec(codec: CodecOption = 'bytes'): Codec<unknown> {
   // A schema comes first, because zod's also have encode() and decode().
   if (isSchema(codec)) return new SchemaCodec(codec)
   const custom = withMethods('a Standard Schema or an object with encode() and decode()', 'encode', 'decode')
-  return checkValue('codec', codec, [choices(...Object.keys(CODECS)), custom]) as Codec<unknown>
+  const own = checkValue('codec', codec, [choices(...Object.keys(CODECS)), custom]) as Codec<unknown>
+  return { encode: (value) => synchronous(own.encode(value)), decode: (payload) => synchronous(own.decode(payload)) }
+}
+
+function synchronous<T>(result: T | Promise<T>): T {
+  if (!(result instanceof Promise)) return result
+  result.catch(() => {})
+  throw asynchronousCodec()
 }
 
 /** Returns whether a value is a {@link StandardSchema}. */
@@ -141,39 +148,49 @@ export class SchemaCodec implements Codec<unknown> {
   readonly #schema: StandardSchema['~standard']
 
   constructor(schema: StandardSchema) {
-    if (Reflect.get(schema, 'async') === true) throw asynchronousSchema()
+    if (Reflect.get(schema, 'async') === true) throw asynchronousCodec()
     this.#schema = schema['~standard']
   }
 
   encode(value: unknown): string {
-    const text = value === undefined ? '' : (CODECS.json.encode(value) as string)
-    this.#parse(text) // what the receivers will see, which is not the value itself if that has a `Date`
-    return text
+    const given = toJson(value)
+    const output = toJson(this.#parse(given)) // without the fields that the schema strips
+    if (output === given || this.#isStable(output)) return output
+    const problem = 'the schema does not return its own output unchanged, so each read and write would change the value'
+    throw badOption(`${problem}: transform the value outside of the schema`, 'codec')
   }
 
   decode(payload: Uint8Array): unknown {
     return this.#parse(decodeText(payload))
   }
 
-  #parse(text: string): unknown {
-    const result = this.#schema.validate(text === '' ? undefined : JSON.parse(text))
-    if ('then' in result) {
-      result.catch(() => {})
-      throw asynchronousSchema()
+  #isStable(output: string): boolean {
+    try {
+      return toJson(this.#parse(output)) === output
+    } catch {
+      return false
     }
+  }
+
+  #parse(text: string): unknown {
+    const result = synchronous(this.#schema.validate(text === '' ? undefined : JSON.parse(text)))
     if (result.issues === undefined) return result.value
     const problems = result.issues.slice(0, MAX_LISTED_ISSUES).map(({ path = [], message }) => {
       const keys = path.map((step) => String(typeof step === 'object' ? Reflect.get(step ?? {}, 'key') : step))
       return keys.length === 0 ? message : `${keys.join('.')}: ${message}`
     })
     const summary = problems.join('; ').slice(0, MAX_ISSUES_LENGTH)
-    throw new Error(`it does not match the schema: ${summary}`, { cause: result.issues })
+    throw new Error(`its JSON does not match the schema: ${summary}`, { cause: result.issues })
   }
 }
 
-function asynchronousSchema(): HearsayError {
+function toJson(value: unknown): string {
+  return value === undefined ? '' : (CODECS.json.encode(value) as string)
+}
+
+function asynchronousCodec(): HearsayError {
   return badOption(
-    "the schema is asynchronous: use a synchronous one, and do further checks in a topic's validate option or in your handler",
+    "the codec or schema is asynchronous: use a synchronous one, and do further checks in a topic's validate option or in your handler",
     'codec',
   )
 }

@@ -1,10 +1,11 @@
 import type { EventEmitter } from 'events'
-import { checkName, checkOptions, HearsayError, type NodeWarning, type Rules, WAIT_RULES } from 'hearsay-common'
+import { checkName, checkOptions, HearsayError, MAX_DELAY_MS, type NodeWarning, type Rules } from 'hearsay-common'
 import {
   awaitReady,
   bindContext,
   ContextEmitter,
   detached,
+  READY_RULES,
   type ReadyCheck,
   safely,
   Waiters,
@@ -44,6 +45,8 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
   #waiters: Waiters | undefined
   #stopObserving: (() => void) | undefined
   #closing: Promise<LeaveResult> | undefined
+  /** Ends the wait of `close()`. */
+  #deadline: AbortController | undefined
 
   /**
    * @param kind - What the handle is, such as `'topic'`.
@@ -81,26 +84,46 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
    * Closes the handle, and hands what it holds over to other members, as `node.leave()` does for the whole node. Pending
    * calls reject with `ERR_CLOSED`, and iterators end. Further calls return the result of the first.
    *
-   * @param options - They limit the wait for confirmations, which takes at most 10 seconds by default.
+   * @param options - They limit the wait for confirmations, which takes at most 10 seconds by default. If the node
+   *   leaves meanwhile, the timeout of the leave replaces that default, and its result includes this one.
    * @returns What no member confirmed. Unless it is on disk, each entry is also an `ERR_UNCONFIRMED` warning.
    * @throws {HearsayError} `ERR_BAD_OPTION`, in which case the handle stays open.
    * @example
    * const { unconfirmed } = await node.topic('orders').close()
    */
   async close(options: LeaveOptions = {}): Promise<LeaveResult> {
-    checkOptions(options, WAIT_RULES)
+    checkOptions(options, READY_RULES)
+    const deadline = (this.#deadline ??= new AbortController())
+    const { host, closingHandles } = this.#context
+    const { signal, timeoutMs } = options
+    const abort = (): void => detached(() => deadline.abort())
+    const onTimeout = (): unknown => (timeoutMs === undefined && closingHandles.isLeaving) || abort()
+    const limitMs = timeoutMs ?? (this.#closing === undefined ? this.closeTimeoutMs : Infinity)
+    const cancelTimer = limitMs === Infinity ? undefined : host.schedule(limitMs, onTimeout)
+    signal?.addEventListener('abort', abort)
+    if (signal?.aborted === true) abort()
     if (this.#closing === undefined) {
       // The promise must exist first, because releasing can call `close()` again.
       let settle: (result: Promise<LeaveResult>) => void = () => {}
       this.#closing = new Promise((resolve) => (settle = resolve))
-      settle(detached(() => this.#release(options)))
+      settle(detached(() => this.#release(deadline)))
     }
-    return this.#closing
+    try {
+      return await this.#closing
+    } finally {
+      cancelTimer?.()
+      signal?.removeEventListener('abort', abort)
+    }
   }
 
   /** Calls {@link close} at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
+  }
+
+  /** Like the method of `EventEmitter`. Its type does not depend on `Events`, so that every handle is a `Handle`. */
+  override eventNames(): never[] {
+    return super.eventNames() as never[]
   }
 
   /** Removes listeners, like the method of `EventEmitter`. It does not close the handle. */
@@ -110,7 +133,15 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
     return this
   }
 
-  /** Releases the handle's resources, and returns what it could not hand over. Called once, also after the node has closed. */
+  /** The default timeout of `close()`, in milliseconds. */
+  protected get closeTimeoutMs(): number {
+    return DEFAULT_LEAVE_TIMEOUT_MS
+  }
+
+  /**
+   * Releases the handle's resources, and returns what it could not hand over. Called once, also after the node has closed.
+   * @param options - Pass them to each wait. The `signal` is aborted when the time is up.
+   */
   protected abstract release(options: LeaveOptions): readonly UnconfirmedState[] | Promise<readonly UnconfirmedState[]>
 
   /** Returns what `ready()` waits for. Default: the node. */
@@ -143,12 +174,14 @@ export abstract class Handle<Events extends HandleEvents & Record<keyof Events, 
     return new HearsayError('ERR_CLOSED', `${this.#subject} is closed`)
   }
 
-  async #release(options: LeaveOptions): Promise<LeaveResult> {
-    const { node, warn } = this.#context
+  async #release(deadline: AbortController): Promise<LeaveResult> {
+    const { node, warn, closingHandles } = this.#context
     this.#signal?.removeEventListener('abort', this.#close)
     this.#waiters?.close(this.closedError())
     try {
-      const unconfirmed = await this.release(options)
+      const release = Promise.resolve(this.release({ signal: deadline.signal, timeoutMs: MAX_DELAY_MS }))
+      closingHandles.track(release, () => deadline.abort())
+      const unconfirmed = await release
       for (const { kind, name, message, isOnDisk } of node.isClosed ? [] : unconfirmed)
         if (!isOnDisk) warn({ code: 'ERR_UNCONFIRMED', message, subject: subjectOf(kind, name) })
       return { unconfirmed }
@@ -198,13 +231,12 @@ export class HandlerHandle<Args extends unknown[], Result> extends Handle {
   }
 
   protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
-    const { signal, timeoutMs = DEFAULT_LEAVE_TIMEOUT_MS } = options
     const isIdle = (): boolean => this.#running === 0
     this.#remove()
     if (!isIdle() && !this.#context.node.isClosed)
       await this.#context
         .use(observers)
-        .polls.wait(isIdle, { signal, timeoutMs })
+        .polls.wait(isIdle, options)
         .catch(() => {})
     if (isIdle()) return []
     const message = `calls of the handler for "${this.name}" were still running when it was closed: allow more time`

@@ -100,12 +100,13 @@ function checkPlugins(plugins: readonly AnyPlugin[], defaults: readonly AnyPlugi
   for (const [index, plugin] of (plugins as readonly (Partial<AnyPlugin> | undefined)[]).entries()) {
     if (typeof plugin?.name !== 'string' || typeof plugin.setup !== 'function') {
       const advice = typeof plugin === 'function' ? 'call it, as in plugins: [rumor()]' : 'it needs a name and setup()'
-      throw badOption(`plugins[${index}] is not a plugin: ${advice}`)
+      throw badOption(`plugins[${index}] is not a plugin: ${advice}`, 'plugins')
     }
-    if (names.has(plugin.name)) throw badOption(`two plugins are named "${plugin.name}": remove or rename one of them`)
+    if (names.has(plugin.name))
+      throw badOption(`two plugins are named "${plugin.name}": remove or rename one of them`, 'plugins')
     if (plugin.replacesDefault !== true && defaults.some(({ name }) => name === plugin.name)) {
       const advice = 'remove it from "plugins", rename it, or set replacesDefault to use it instead'
-      throw badOption(`every node already has a plugin named "${plugin.name}": ${advice}`)
+      throw badOption(`every node already has a plugin named "${plugin.name}": ${advice}`, 'plugins')
     }
     names.add(plugin.name)
   }

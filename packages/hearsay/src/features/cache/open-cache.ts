@@ -1,7 +1,7 @@
 import { badOption, BoundedMap, checkString, errorMessage, hashText, HearsayError } from 'hearsay-common'
 import { detached, type ReadyCheck, Waiters, withWaitLimits } from 'hearsay-common/io'
 import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
-import { type Codec, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
+import { type Codec, encodeValue, resolveCodec, SchemaCodec } from '../../plugin-api/codec.ts'
 import { type Context, warnOfCallback } from '../../plugin-api/context.ts'
 import { Handle, handleContext } from '../../plugin-api/handle.ts'
 import type { RingApi } from '../ring/index.ts'
@@ -313,7 +313,10 @@ export class OpenCache<T> extends Handle<CacheEvents> implements Cache<T> {
       const value = await trackDependencies(origin, () =>
         withDeadline(host, this.#loadTimeoutMs, `the loader of "${key}"`, callLoader),
       )
-      if (this.#redis === undefined && this.#leases === undefined) return { value }
+      if (this.#redis === undefined && this.#leases === undefined) {
+        if (this.#codec instanceof SchemaCodec) encodeValue(this.#codec, value)
+        return { value }
+      }
       bytes = packValue(origin, this.#encode(key, value), this.#owner.find)
       if (stored !== undefined && bytes !== undefined) this.#redis?.fill(key, stored.version, bytes, ttlMs)
       return { value }

@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay-common'
-import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
+import { type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { missingFindings, replicaCheck } from '../../plugin-api/ready.ts'
 import type { Finding } from '../../transport/ports.ts'
@@ -134,7 +134,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   /** Closes all handles, and hands the state over until the signal aborts. */
   drain(signal: AbortSignal): void {
     // a durable state survives without a successor, so it does not delay the leave in the hope of one
-    this.#handOver(this.folder?.hasFailed !== false, undefined, signal)
+    this.#handOver(this.folder?.hasFailed !== false, signal)
   }
 
   /** Closes the replica now. */
@@ -190,9 +190,12 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
 
   async #release(handle: ReplicatedValue<Api>, options: LeaveOptions): Promise<UnconfirmedState | undefined> {
     this.#handles.delete(handle)
-    if (!this.isOpen) return this.result
+    if (!this.isOpen) {
+      options.signal?.addEventListener('abort', () => this.abort())
+      return this.result
+    }
     if (this.#handles.size > 0) return undefined
-    this.#handOver(false, options.timeoutMs ?? DEFAULT_LEAVE_TIMEOUT_MS, options.signal)
+    this.#handOver(false, options.signal)
     return this.result
   }
 
@@ -202,7 +205,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     for (const handle of [...this.#handles]) void handle.close()
   }
 
-  #handOver(waitsForSuccessor: boolean, timeoutMs: number | undefined, signal: AbortSignal | undefined): void {
+  #handOver(waitsForSuccessor: boolean, signal: AbortSignal | undefined): void {
     const { host } = this.#context
     this.#closeHandles()
     this.#cancelDeadline()
@@ -210,12 +213,8 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
       this.abort()
       host.schedule(DISK_GRACE_MS, () => this.#overdue.resolve())
     }
-    const cancelTimer = timeoutMs === undefined ? undefined : host.schedule(timeoutMs, onDeadline)
     signal?.addEventListener('abort', onDeadline)
-    this.#cancelDeadline = () => {
-      cancelTimer?.()
-      signal?.removeEventListener('abort', onDeadline)
-    }
+    this.#cancelDeadline = () => signal?.removeEventListener('abort', onDeadline)
     if (this.#phase !== 'closed') this.#context.run(() => this.#replicator.close(this.#name, waitsForSuccessor))
     if (signal?.aborted === true) onDeadline()
   }

@@ -1,13 +1,14 @@
-import { checkValue, decodeUtf8 } from 'hearsay-common'
+import { checkValue, decodeUtf8, SIGNAL } from 'hearsay-common'
 import { forkSignal } from 'hearsay-common/io'
 import type { Drain } from '../../node/leave.ts'
 import { type Context, warnOfCallback } from '../../plugin-api/context.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'
-import { alreadyOpen, type Handle, HandlerHandle } from '../../plugin-api/handle.ts'
+import { alreadyOpen, checkOpening, type Handle, handleContext, HandlerHandle } from '../../plugin-api/handle.ts'
 import { rpc, type RpcApi } from '../rpc/index.ts'
 import type { LocalPayload, LocalPayloads } from './local-payloads.ts'
 import { isPayloadId, MAX_PAYLOADS, type PayloadOfferHandler } from './payload-api.ts'
 
+const ACCEPTOR = { kind: 'payload', name: 'acceptPayloads' }
 /** The rpc methods. Requests and responses are words separated by spaces. */
 const METHODS = { find: '_hearsay_find_payloads', offer: '_hearsay_offer_payload' }
 /** In a response to `find`: the member accepts offers. */
@@ -52,11 +53,11 @@ export class Handover {
   }
 
   /** Implements `node.acceptPayloads()`. */
-  accept(handler: PayloadOfferHandler): Handle {
-    this.#context.assertOpen()
+  accept(handler: PayloadOfferHandler, options: { readonly signal?: AbortSignal | undefined }): Handle {
+    checkOpening(this.#context, ACCEPTOR, options, { signal: SIGNAL })
     checkValue('the handler for payloads', handler, 'function')
     if (this.#handler !== undefined) throw alreadyOpen('handler', 'acceptPayloads')
-    return new HandlerHandle(this.#context, { kind: 'payload', name: 'acceptPayloads' }, handler, (tracked) => {
+    return new HandlerHandle(this.#context, { ...ACCEPTOR, signal: options.signal }, handler, (tracked) => {
       this.#handler = tracked
       return () => (this.#handler = undefined)
     })
@@ -75,7 +76,8 @@ export class Handover {
     try {
       await this.#handler?.({ id, size, from })
     } catch (error) {
-      if (!this.state.isDraining) warnOfCallback(this.#context, 'acceptPayloads', error)
+      if (!this.state.isDraining)
+        warnOfCallback(handleContext(this.#context, ACCEPTOR.kind, ACCEPTOR.name), 'acceptPayloads', error)
     }
     return (await this.#held([id])).join(' ')
   }

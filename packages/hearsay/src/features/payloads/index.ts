@@ -52,11 +52,11 @@ export interface PayloadsApi {
    * @param handler - Called for each offer. The handover is confirmed if this node shares the payload once the result
    *   has settled. An exception declines the offer, and emits the warning `ERR_CALLBACK`.
    * @returns A handle whose `close()` removes the handler.
-   * @throws {HearsayError} `ERR_BUSY` if the node already has a handler; `ERR_BAD_OPTION`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY` if the node already has a handler; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * node.acceptPayloads(({ id }) => node.fetch(id, `/var/lib/models/${id}`, { maxBytes: 2 ** 30 }))
    */
-  acceptPayloads(handler: PayloadOfferHandler): Handle
+  acceptPayloads(handler: PayloadOfferHandler, options?: { readonly signal?: AbortSignal | undefined }): Handle
 }
 
 /** The fields that {@link payloads} adds to `node.stats()`. */
@@ -85,7 +85,7 @@ export function payloads(...none: []): Plugin<PayloadsApi, never, PayloadsStats>
       return {
         share: (pathOrBytes, options = {}) => transfers.share(pathOrBytes, options),
         fetch: (id, path, options = {}) => transfers.fetch(id, path, options),
-        acceptPayloads: (handler) => transfers.handover.accept(handler),
+        acceptPayloads: (handler, options = {}) => transfers.handover.accept(handler, options),
       }
     },
   }

@@ -52,6 +52,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   readonly balancer: Balancer | undefined
   /** Set while the keys to hand over are unknown, because the `keys` hook throws. */
   scanFailure: string | undefined
+  /** Set by a feature that is built on this ring, to report a failed handover under its own name. */
+  reportAs: UnconfirmedState | undefined
   readonly #owner: RingOwner
   readonly #holds = new Holds((key) => this.#sender.enqueue(key))
   readonly #sender: HandoffSender
@@ -188,7 +190,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   }
 
   async drain(options: RequestOptions = {}): Promise<{ unconfirmed: string[] }> {
-    const unconfirmed = await this.handOver(this.#drainLimits(options))
+    const unconfirmed = await this.handOver(checkLimits(options, this.closeTimeoutMs))
     if (this.scanFailure === undefined) return { unconfirmed }
     throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": ${this.scanFailure}`)
   }
@@ -196,6 +198,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   /** Describes the keys that remain after {@link handOver}, if there are any. */
   unconfirmed(keys: readonly string[]): UnconfirmedState[] {
     if (keys.length === 0 && this.scanFailure === undefined) return []
+    if (this.reportAs !== undefined) return [this.reportAs]
     const reason = this.stats().owners === 0 ? 'no-peer' : 'timeout'
     const cause = reason === 'no-peer' ? 'no other member owns keys' : 'the time ran out'
     const problem =
@@ -214,13 +217,13 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
 
   protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
     if (this.#isStopped) return []
-    const unconfirmed = this.unconfirmed(await this.handOver(this.#drainLimits(options)))
+    const unconfirmed = this.unconfirmed(await this.handOver(options))
     this.stop()
     return unconfirmed
   }
 
-  #drainLimits(options: WaitOptions): WaitOptions {
-    return checkLimits(options, Math.max(DEFAULT_LEAVE_TIMEOUT_MS, this.context.settings.handoffTimeoutMs))
+  protected override get closeTimeoutMs(): number {
+    return Math.max(DEFAULT_LEAVE_TIMEOUT_MS, this.context.settings.handoffTimeoutMs)
   }
 
   /** Gives up all keys. Resolves with those that remain, when nothing more can be handed over or the wait has ended. */

@@ -12,11 +12,13 @@ import {
 import { checkOpening, type Handle, HandlerHandle } from '../../plugin-api/handle.ts'
 import type { Context } from '../../plugin-api/context.ts'
 
-/** The `codec` option of a method: one codec for requests and responses, or one for each. */
-export type CallCodec = CodecOption | { readonly request: CodecOption; readonly response: CodecOption }
+/** The `codec` option of a method: one codec for requests and responses, or one for each, by default `'bytes'`. */
+export type CallCodec = CodecOption | { readonly request?: CodecOption; readonly response?: CodecOption }
 
 /** The type of the requests or the responses that a {@link CallCodec} returns. */
-export type CallValue<C, Part extends 'request' | 'response'> = Decoded<C extends Record<Part, infer P> ? P : C>
+export type CallValue<C, Part extends 'request' | 'response'> = Decoded<
+  C extends Record<Part, infer P> ? P : C extends CodecOption ? C : 'bytes'
+>
 
 /** The type of the requests or the responses that a {@link CallCodec} takes. Bytes can be left out. */
 export type CallInput<C, Part extends 'request' | 'response'> =

@@ -6,13 +6,14 @@ import { LEASE_TTL } from '../strong-store/index.ts'
 import type { SingletonApi, SingletonOptions, SingletonTask, StrictSingletonOptions } from './api.ts'
 import type { Election } from './election.ts'
 import { LeaseElection } from './lease-election.ts'
-import { SingletonRunner } from './runner.ts'
+import { overlapOf, SingletonRunner } from './runner.ts'
 
 const CLAIM_TIMEOUT_MS = 30_000
 
 /** Elects the owner of the only key of a ring. The owner moves that key to itself, so new members do not take it. */
 function ringElection(owners: OpenRing, key: string, self: string): Election {
   let listener = (): void => {}
+  owners.reportAs = overlapOf(key)
   return {
     get isCandidate() {
       return owners.owns(key)

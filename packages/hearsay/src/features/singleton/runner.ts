@@ -10,6 +10,12 @@ import type { Election } from './election.ts'
 const MIN_BACKOFF_MS = 1000
 const MAX_BACKOFF_MS = 30_000
 
+/** Describes a task that has not stopped in time. */
+export function overlapOf(name: string): UnconfirmedState {
+  const message = `the task of singleton "${name}" has not stopped in time after its signal was aborted, and may overlap with the next run`
+  return { kind: 'singleton', name, reason: 'timeout', isOnDisk: false, message }
+}
+
 /** Runs a task while this node is the winner of an election. */
 export class SingletonRunner extends Handle<SingletonEvents> implements Singleton {
   readonly #context: Context
@@ -63,9 +69,11 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
   protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
     const isOverlapping = !this.#isStopped && !(await this.#election.close(options)) && !this.#isStopped
     this.stop()
-    return isOverlapping
-      ? [{ kind: 'singleton', name: this.name, reason: 'timeout', isOnDisk: false, message: this.#overlap }]
-      : []
+    return isOverlapping ? [overlapOf(this.name)] : []
+  }
+
+  protected override get closeTimeoutMs(): number {
+    return Math.max(super.closeTimeoutMs, this.#timeoutMs)
   }
 
   /** Aborts the task for good, without waiting for it. */
@@ -126,12 +134,8 @@ export class SingletonRunner extends Handle<SingletonEvents> implements Singleto
     return run.failure
   }
 
-  get #overlap(): string {
-    return `the task of singleton "${this.name}" has not stopped in time after its signal was aborted, and may overlap with the next run`
-  }
-
   #warnOfOverlap(): void {
-    this.#context.warn({ code: 'ERR_HANDOFF_TIMEOUT', message: this.#overlap })
+    this.#context.warn({ code: 'ERR_HANDOFF_TIMEOUT', message: overlapOf(this.name).message })
   }
 
   #emitChange(): void {

@@ -1,6 +1,6 @@
 import { checkOptions, checkString, HearsayError, SIGNAL, WAIT_RULES } from 'hearsay-common'
 import { type ReadyCheck, type WaitOptions, withWaitLimits } from 'hearsay-common/io'
-import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
+import { type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
 import { Handle } from '../../plugin-api/handle.ts'
 import type { Encodable } from '../../plugin-api/codec.ts'
 import { replicaCheck } from '../../plugin-api/ready.ts'
@@ -108,12 +108,12 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
    * @example
    * for (const [key, entry] of store.entries('carts/')) console.log(key, entry.text)
    */
-  *entries(
+  entries(
     prefix = '',
     options: { readonly after?: string | undefined } = {},
   ): Generator<[key: string, entry: StoredEntry<T>]> {
     checkOptions(options, { after: 'string' })
-    yield* this.#store.decodeAll(this.#store.replica.entries(checkString('a prefix', prefix), options.after))
+    return this.#store.decodeAll(this.#store.replica.entries(checkString('a prefix', prefix), options.after))
   }
 
   /**
@@ -269,17 +269,12 @@ export class ReplicatedStore<T = Uint8Array> extends Handle<StoreEvents<T>> {
     void this.#emitChanges()
   }
 
-  protected override async release({
-    timeoutMs = DEFAULT_LEAVE_TIMEOUT_MS,
-    signal,
-  }: LeaveOptions): Promise<UnconfirmedState[]> {
+  protected override async release({ signal }: LeaveOptions): Promise<UnconfirmedState[]> {
     const store = this.#store
-    const { host, node } = store.context
+    const { node } = store.context
     if (store.isClosed || node.isClosed) return store.released.then(() => []) // the node releases it
     store.closeHandle()
-    const unconfirmed = await withWaitLimits(host, 'close()', { timeoutMs, signal }, (ended) =>
-      store.handOver(ended as AbortSignal),
-    )
+    const unconfirmed = await store.handOver(signal as AbortSignal)
     await store.release()
     return unconfirmed
   }

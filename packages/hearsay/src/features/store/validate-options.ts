@@ -44,7 +44,7 @@ export function validateStoreOptions<T>(
   partition: object | undefined,
 ): ValidatedStoreOptions<T> {
   checkName('store', name)
-  checkOptions(options, OPEN_RULES, 'store')
+  checkOptions(options, OPEN_RULES)
   const {
     durable: _durable,
     codec = 'bytes',

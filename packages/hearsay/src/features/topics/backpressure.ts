@@ -7,6 +7,8 @@ import type { TopicSubscriber } from './topic-subscriber.ts'
 
 /** A publish that is waiting for slow subscribers. */
 interface QueuedPublish {
+  /** The handle that made the call. */
+  readonly owner: object | undefined
   send(): void
   fail(error: HearsayError): void
 }
@@ -82,7 +84,7 @@ export class Backpressure {
    *
    * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`; `send` is then never called.
    */
-  wait<T>(topic: string, send: () => T, signal: AbortSignal | undefined): Promise<T> {
+  wait<T>(topic: string, send: () => T, signal: AbortSignal | undefined, owner?: object): Promise<T> {
     this.#blocked++
     return new Promise((resolve, reject) => {
       const queue = this.#queued.get(topic) ?? []
@@ -91,6 +93,7 @@ export class Backpressure {
         reject(new HearsayError('ERR_ABORTED', 'publish was aborted while waiting for slow subscribers'))
       }
       const queued: QueuedPublish = {
+        owner,
         send: () => {
           signal?.removeEventListener('abort', onAbort)
           resolve(send())
@@ -116,6 +119,14 @@ export class Backpressure {
       this.#onEmpty()
     } else if (!this.#flow.isPaused(topic))
       this.#context.host.schedule(RESUME_INTERVAL_MS, () => this.#onResumed(topic))
+  }
+
+  /** Rejects the waiting publishes of a handle. */
+  cancel(topic: string, owner: object, error: () => HearsayError): void {
+    const queue = this.#queued.get(topic) ?? []
+    for (const queued of queue.splice(0))
+      if (queued.owner === owner) queued.fail(error())
+      else queue.push(queued)
   }
 
   /** Rejects the waiting publishes. */

@@ -181,6 +181,7 @@ export class TopicRegistry implements TopicHost {
     payload: Uint8Array,
     mode: PublishMode,
     signal?: AbortSignal,
+    owner?: object,
     trace?: string,
   ): Promise<PublishResult> | PublishResult {
     this.#state.assertAccepting('publish')
@@ -195,7 +196,7 @@ export class TopicRegistry implements TopicHost {
     const mustDrain = mode === 'best-effort' || payload.length > 65_536
     if (this.backpressure.mustWait(topic)) {
       const copy = copyPayload(payload)
-      const sent = this.backpressure.wait(topic, () => this.#send(topic, copy, mode, trace), signal)
+      const sent = this.backpressure.wait(topic, () => this.#send(topic, copy, mode, trace), signal, owner)
       return sent.then((published) => this.#pace(published, topic, mustDrain, signal))
     }
     const published = this.#send(topic, payload, mode, trace)

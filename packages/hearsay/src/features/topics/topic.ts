@@ -51,7 +51,7 @@ export interface Subscription {
 /** The node operations that a topic depends on. */
 export interface TopicHost {
   readonly clock: Pick<Host, 'now' | 'elapsed' | 'schedule'>
-  readonly backpressure: Pick<Backpressure, 'hold' | 'release'>
+  readonly backpressure: Pick<Backpressure, 'hold' | 'release' | 'cancel'>
   onMissed(topic: string): void
   /** Copies the payload before it returns. `trace` is a packed trace context. */
   publish(
@@ -59,6 +59,7 @@ export interface TopicHost {
     payload: Uint8Array,
     mode: PublishMode,
     signal?: AbortSignal,
+    owner?: object,
     trace?: string,
   ): Promise<PublishResult> | PublishResult
   flush(): void
@@ -230,6 +231,7 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
   protected override release(): [] {
     for (const subscriber of [...this.#subscribers]) subscriber.end()
     this.#queue?.close()
+    this.#host.backpressure.cancel(this.name, this, () => this.closedError())
     if (this.#subscription !== undefined) this.#host.unsubscribe(this.#subscription)
     return []
   }
@@ -240,9 +242,9 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
 
   #publish(payload: Uint8Array, options?: PublishOptions, trace?: string): Promise<PublishResult> | PublishResult {
     if (options?.timeoutMs === undefined)
-      return this.#host.publish(this.name, payload, this.#mode, options?.signal, trace)
+      return this.#host.publish(this.name, payload, this.#mode, options?.signal, this, trace)
     return withWaitLimits(this.#host.clock, 'publish()', options, async (signal) =>
-      this.#host.publish(this.name, payload, this.#mode, signal, trace),
+      this.#host.publish(this.name, payload, this.#mode, signal, this, trace),
     )
   }
 
