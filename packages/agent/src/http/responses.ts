@@ -19,7 +19,7 @@ import type {
   UserEventDelivery,
 } from 'hearsay'
 import type { MessageArrival } from 'hearsay/admin'
-import type { CatalogStats, FederationStats } from 'hearsay/plugins'
+import type { CatalogStats, FederationStats, PayloadsStats } from 'hearsay/plugins'
 import type { HandlerStats } from '../handlers/handler-stats.ts'
 
 /** The version of the JSON API. It increases when a field is removed or changes meaning, but not when one is added. */
@@ -36,7 +36,7 @@ export interface MembersResponse extends Versioned {
 }
 
 /** The counters of an agent's node. */
-export interface AgentStats extends NodeStats {
+export interface AgentStats extends NodeStats, PayloadsStats {
   readonly catalog: CatalogStats
   readonly federation: FederationStats
 }
