@@ -1,4 +1,4 @@
-import type { Page } from 'playwright-core'
+import type { Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
 import type {
   MatrixResponse,
@@ -26,13 +26,16 @@ let page: Page
 /** Records a route's responses to the page. The returned function gives the latest. */
 function watch<T>(route: string): () => T | undefined {
   let latest: T | undefined
-  page.on('response', (response) => {
-    if (new URL(response.url()).pathname !== `/v1/hearsay/${route}`) return
-    void response.json().then(
-      (body: T) => (latest = body),
-      () => {}, // the page has navigated
-    )
-  })
+  // Chromium may discard the body of a response before a listener can read it.
+  const record = async (request: Route): Promise<void> => {
+    const response = await request.fetch()
+    if (response.ok()) latest = (await response.json()) as T
+    await request.fulfill({ response })
+  }
+  void page.route(
+    ({ pathname }) => pathname === `/v1/hearsay/${route}`,
+    (request) => record(request).catch(() => {}), // the page has navigated
+  )
   return () => latest
 }
 
