@@ -12,6 +12,7 @@ import {
 import { type ReadyCheck, Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { Member } from '../../node/api.ts'
+import type { BaseNode } from '../../node/base-node.ts'
 import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
 import { Handle } from '../../plugin-api/handle.ts'
 import type { Context } from '../../plugin-api/context.ts'
@@ -96,7 +97,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
 
   /** The node that has opened the ring. */
   get node(): BaseNode {
-    return this.#owner.node
+    return this.context.node
   }
 
   /** Whether work on a key is running. */

@@ -162,7 +162,7 @@ async function route(key: string, exchange: Exchange): Promise<KeyHold | Incomin
 }
 
 function forward({ ring, request }: Exchange, { name: member }: Member, hop: Hop): Promise<IncomingMessage> {
-  const node = (ring as Partial<OpenRing>).context?.node
+  const node = (ring as Partial<OpenRing>).node
   if (node === undefined || !FORWARDS.hasSubscribers) return sendRequest(request, hop)
   const { method = 'GET', headers } = request
   const traceContext = unpackTraceContext(packTraceContext(headers as object))
