@@ -58,6 +58,9 @@ const SLOW = [
   'packages/hearsay/src/platform/{http/*,discovery/*,backpressure,exceptions,identity}.test.ts',
 ]
 
+/** The quick tests that need SIGSTOP or `/dev/zero`, which Windows lacks. */
+const POSIX = ['test/e2e/cache.test.ts', 'packages/hearsay/src/platform/special-files.test.ts']
+
 /** Sources that tests load from `.build`. The agent and the command lines stay with vitest, so that they can be mocked. */
 const PREBUILT = /^packages\/(?:(?:common|hearsay|extras)\/src|lab\/src(?!\/cli))\/.*(?<!\.test)\.ts$/
 
@@ -77,7 +80,8 @@ const sources: Plugin = {
     const file = id.startsWith('.') && importer !== undefined ? resolve(dirname(importer), id) : EXPORTS[id]
     if (file === undefined || !existsSync(file)) return null
     const path = relative(ROOT, file).replaceAll('\\', '/')
-    return PREBUILT.test(path) && !isCoverageRun ? at('.build', path.replace(/\.ts$/, '.js')) : file
+    const resolved = PREBUILT.test(path) && !isCoverageRun ? at('.build', path.replace(/\.ts$/, '.js')) : file
+    return resolved.replaceAll('\\', '/') // as in all of Vite's ids
   },
 }
 
@@ -135,7 +139,7 @@ const config: ViteUserConfig = defineConfig({
       project({
         name: 'loopback',
         include: LOOPBACK,
-        exclude: [...INTEROP, ...otherSuite(LOOPBACK)],
+        exclude: [...INTEROP, ...otherSuite(LOOPBACK), ...(process.platform === 'win32' ? POSIX : [])],
         maxWorkers: 2 * availableParallelism() + 1,
         sequence: { groupOrder: 1 },
       }),

@@ -27,6 +27,23 @@ jobs:
       - run: sudo apt-get install --yes debian-archive-keyring
       # The network namespace tests need root.
       - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run
+  other-systems:
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    defaults:
+      run:
+        shell: bash # PowerShell would drop the `--`
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: '22'
+      - run: npm start -- --nodes 3 --seconds 20 --json | grep '"type":"all-alive"'
+      - run: npm test
   image:
     runs-on: ubuntu-latest
     timeout-minutes: 20

@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { posix } from 'node:path'
 import { inProject } from '../support/project.ts'
 
 const GENERATED_FOLDER = /^(?:node_modules|dist|coverage|\.(?!github$).*)$/
@@ -8,7 +8,7 @@ const GENERATED_FOLDER = /^(?:node_modules|dist|coverage|\.(?!github$).*)$/
 export function markdownBelow(folder: string): string[] {
   return readdirSync(inProject(folder), { withFileTypes: true })
     .flatMap((entry) => {
-      const path = join(folder, entry.name)
+      const path = posix.join(folder, entry.name)
       if (entry.isDirectory()) return GENERATED_FOLDER.test(entry.name) ? [] : markdownBelow(path)
       // An API report is generated, and its code is not an example.
       return /(?<!\.api)\.md$/.test(entry.name) ? [path] : []

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, posix } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { inProject } from '../support/project.ts'
 import {
@@ -45,7 +45,9 @@ describe('documentation links', () => {
 
 describe('the table of contents', () => {
   it('lists every page, because the navigation of the site is built from it', () => {
-    const listed = localLinks(readFileSync(join(ROOT, 'docs/README.md'), 'utf8')).map((link) => join('docs', link))
+    const listed = localLinks(readFileSync(join(ROOT, 'docs/README.md'), 'utf8')).map((link) =>
+      posix.join('docs', link),
+    )
     expect(markdownBelow('docs').filter((page) => !listed.includes(page))).toEqual(['docs/README.md'])
   })
 })

@@ -47,7 +47,7 @@ else {
 new Server(server, { adapter: createAdapter(node), destroyUpgrade: false })
 
 if (app === undefined) await once(server.listen(0, '127.0.0.1'), 'listening')
-else await app.listen({ host: '127.0.0.1' })
+else await app.listen({ host: '127.0.0.1', port: 0 })
 console.log('port', (server.address() as AddressInfo).port)
 await counts.ready()
 for (let i = 0; state.size < 100; i++) if (counts.owns(`key-${i}`)) state.set(`key-${i}`, i)

@@ -27,7 +27,7 @@ export function replaceFile(path, text) {
   renameSync(fresh, path)
 }
 
-/** Lists the files below a folder, sorted and relative to the repository root. A missing folder has none. */
+/** Lists the files below a folder, sorted, with slashes and relative to the repository root. A missing folder has none. */
 export function listFiles(folder) {
   const found = []
   const pending = [at(folder)]
@@ -36,7 +36,7 @@ export function listFiles(folder) {
     for (const entry of readdirSync(next, { withFileTypes: true })) {
       const path = join(next, entry.name)
       if (entry.isDirectory()) pending.push(path)
-      else found.push(relative(ROOT, path))
+      else found.push(relative(ROOT, path).replaceAll('\\', '/'))
     }
   }
   return found.sort()

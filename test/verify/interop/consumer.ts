@@ -8,6 +8,15 @@ import type { Check, Report } from '../check.ts'
 
 const NODE_MAJORS = [20, 22, 24]
 const TOOLS = ['typescript@5.9.3', '@types/node@20.19.43', 'jest@30.2.0']
+/** The other runtimes, each with the command that runs a file. Deno needs `run` only to signal itself. */
+const RUNTIMES = {
+  'bun@1.5.0': ['bun'],
+  'deno@2.9.6': [
+    'deno',
+    'run',
+    ...['net', 'env', 'sys', 'read', 'write', 'ffi', 'run'].map((name) => `--allow-${name}`),
+  ],
+}
 const OPTIONAL_PEERS = ['@opentelemetry/api', 'lmdb', 'multicast-dns', 'prom-client', 'socket.io-adapter', 'yjs']
 const MAX_PACKAGES = 4
 const MAX_MEGABYTES = 11
@@ -44,7 +53,7 @@ export async function members(): Promise<readonly Member[]> {
 export const check: Check = {
   name: 'consumer',
   title:
-    'the packed packages install on Node 20, 22 and 24, and work with import, require, TypeScript 5, Jest and esbuild',
+    'the packed packages install on Node 20, 22 and 24, and work with import, require, TypeScript 5, Jest, esbuild, Bun and Deno',
   smallTimeoutMs: 600_000,
   async run(_size, report, signal) {
     const root = mkdtempSync(join(tmpdir(), 'hearsay-consumer-'))
@@ -86,6 +95,17 @@ async function checkLibrary(project: Project, tarballs: string[], major: number,
   await project.expectOutput(/^done\n$/, 'node', 'optional-peers.mjs')
   await checkTypes(project, { 'types.mts': TYPED_PROGRAM, 'types.cts': TYPED_PROGRAM })
   await project.run('jest')
+  if (major === NODE_MAJORS[0]) await checkRuntimes(project)
+  else await project.expectOutput(/^ok$/m, 'node', 'service.mjs')
+}
+
+async function checkRuntimes(project: Project): Promise<void> {
+  await project.install(...Object.keys(RUNTIMES))
+  for (const [program = '', ...args] of Object.values(RUNTIMES)) {
+    const files = ['import.mjs', 'require.cjs', 'service.mjs']
+    await Promise.all(files.map((file) => project.expectOutput(/^ok$/m, program, ...args, file)))
+    await project.expectOutput(/^done\n$/, program, ...args, 'optional-peers.mjs')
+  }
 }
 
 function checkInstallation(modules: string, report: Report): void {

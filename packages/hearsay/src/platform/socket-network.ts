@@ -79,7 +79,9 @@ export class SocketNetwork implements Network {
         return network
       } catch (error) {
         await Promise.all([network?.close(), udp.close()])
-        if (tries >= maxTries || errorCode(error) !== 'EADDRINUSE') throw bindError(error, bind, portCount)
+        // Windows reserves ranges of ports for TCP only, and refuses them with EACCES.
+        const isTaken = errorCode(error) === 'EADDRINUSE' || (errorCode(error) === 'EACCES' && bind.port === 0)
+        if (tries >= maxTries || !isTaken) throw bindError(error, bind, portCount)
       }
     }
   }

@@ -1,5 +1,6 @@
 import * as hearsay from 'hearsay'
 import * as bentocache from 'hearsay/bentocache'
+import * as fastify from 'hearsay/fastify'
 import * as graphql from 'hearsay/graphql-subscriptions'
 import * as grpc from 'hearsay/grpc'
 import * as http from 'hearsay/http'
@@ -12,6 +13,10 @@ import { exercise } from './app.cjs'
 
 // No top-level await, so that this file can also be bundled as CommonJS.
 void exercise(hearsay, testing, plugins).then(() => {
-  if ([bentocache, graphql, grpc, http, unstable, reconcile, extras].every((module) => Object.keys(module).length > 0))
+  if (
+    [bentocache, fastify, graphql, grpc, http, unstable, reconcile, extras].every(
+      (module) => Object.keys(module).length > 0,
+    )
+  )
     console.log('ok')
 })

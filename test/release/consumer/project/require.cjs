@@ -1,6 +1,7 @@
 const { exercise } = require('./app.cjs')
 
 const modules = [
+  require('hearsay/fastify'),
   require('hearsay/http'),
   require('hearsay/unstable'),
   require('hearsay-extras/reconcile'),

@@ -92,8 +92,9 @@ export class LocalAgent {
     await this.#process?.exited
   }
 
-  /** Suspends the process with SIGSTOP. */
+  /** Suspends the process with SIGSTOP. Does nothing on Windows, which has no such signal. */
   pause(): void {
+    if (process.platform === 'win32') return
     if (this.#state === 'running' && this.#process?.child.kill('SIGSTOP') === true) this.#state = 'paused'
   }
 

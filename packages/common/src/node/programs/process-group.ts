@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 /** The delay between SIGTERM and SIGKILL, in milliseconds. */
@@ -42,7 +43,12 @@ export class ProcessGroup {
   /** Signals the group and returns whether any process received the signal. */
   #send(signal: NodeJS.Signals | 0): boolean {
     try {
-      return process.kill(-this.#id, signal)
+      if (process.platform !== 'win32') return process.kill(-this.#id, signal)
+      // Windows has neither groups nor signals, but can end the descendants of a program that is still running.
+      process.kill(this.#id, 0)
+      return (
+        signal === 0 || spawnSync('taskkill', ['/pid', `${this.#id}`, '/t', '/f'], { windowsHide: true }).status === 0
+      )
     } catch {
       return false
     }

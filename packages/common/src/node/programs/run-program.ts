@@ -33,7 +33,8 @@ export function inheritedEnvironment(): Record<string, string | undefined> {
 function start({ command, env = inheritedEnvironment() }: ProgramOptions): Promise<ChildProcessWithoutNullStreams> {
   return new Promise((resolve, reject) => {
     const [program = '', ...args] = command
-    const child = spawn(program, args, { detached: true, env, stdio: programStdio() }) as ChildProcessWithoutNullStreams
+    const detached = process.platform !== 'win32' // there, it would open a console window
+    const child = spawn(program, args, { detached, env, stdio: programStdio() }) as ChildProcessWithoutNullStreams
     child.once('spawn', () => resolve(child))
     child.once('error', reject)
   })

@@ -204,6 +204,7 @@ export class Channel {
 
   /** It can only fail if the node is leaving, which the other members learn anyway. */
   #announce(type: 'open' | 'close'): void {
+    if (this.#node.members().length === 1) return // later members ask, and a leave would wait to deliver it
     this.#publisher.publish(encodeMessage({ type, instance: this.#node.instance })).catch(() => {})
   }
 

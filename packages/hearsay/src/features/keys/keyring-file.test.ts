@@ -33,7 +33,8 @@ describe('keyring file', () => {
     await expect(ringOf({ keyring, key: a, name: '' })).rejects.toThrow('name is 0 bytes')
     expect(readdirSync(folder)).not.toContain('new') // nothing is written until all options have been validated
     await ringOf({ keyring, key: a })
-    expect([JSON.parse(readFileSync(keyring, 'utf8')), statSync(keyring).mode & 0o777]).toEqual([[a], 0o600])
+    const mode = process.platform === 'win32' ? 0o666 : 0o600 // Windows reports only whether a file is writable
+    expect([JSON.parse(readFileSync(keyring, 'utf8')), statSync(keyring).mode & 0o777]).toEqual([[a], mode])
   })
 
   it('takes precedence over the key option at later starts, with a warning if they differ', async () => {

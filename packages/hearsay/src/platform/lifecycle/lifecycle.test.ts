@@ -31,7 +31,7 @@ describe('optionsFromEnv()', () => {
 
   it.for([
     ['HEARSAY_BIND', 'localhost:port', /port/],
-    ['HEARSAY_JOIN', 'a:99999', /port/],
+    ['HEARSAY_JOIN', 'a:99999', /HOST:PORT/],
     ['HEARSAY_KEY', 'c2VjcmV0', /16, 24 or 32/],
     ['HEARSAY_KEY_FILE', 'no-such-file', /cannot be read/],
     ['HEARSAY_TAGS', 'web', /KEY=VALUE/],
