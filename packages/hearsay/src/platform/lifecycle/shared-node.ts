@@ -1,4 +1,5 @@
 import { checkValue } from 'hearsay-common'
+import { detached } from 'hearsay-common/io'
 import type { BaseNode } from '../../node/base-node.ts'
 import type { AnyPlugin } from '../../node/plugin.ts'
 import type { HearsayNode } from '../../plugins/plan-node.ts'
@@ -67,7 +68,7 @@ export function sharedNode<T, const P extends readonly AnyPlugin[] = []>(
 
 function restart(slot: Slot): void {
   const previous = slot.current?.then(({ node }) => node.leave({ timeoutMs: RELOAD_LEAVE_MS })).catch(() => {})
-  const current = Promise.resolve(previous).then(() => slot.start())
+  const current = Promise.resolve(previous).then(() => detached(() => slot.start())) // not part of the first request
   Object.assign(slot, { current, hasFailed: false })
   current.catch(() => slot.current === current && (slot.hasFailed = true))
 }
