@@ -1,6 +1,6 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
-import { type Answer, decode, encode } from 'dns-packet'
+import { type Answer, AUTHORITATIVE_ANSWER, decode, encode } from 'dns-packet'
 
 /** A DNS server that serves the records a test sets and returns NXDOMAIN for all other names. */
 export class DnsServer implements AsyncDisposable {
@@ -34,6 +34,7 @@ export class DnsServer implements AsyncDisposable {
     const { id = 0, questions = [] } = decode(message)
     const answers = this.records.get(questions[0]?.name ?? '')
     const isMissing = answers === undefined
-    return encode({ id, type: 'response', flags: isMissing ? 3 : 0, questions, answers: [...(answers ?? [])] })
+    const ofType = answers?.filter(({ type }) => type === questions[0]?.type)
+    return encode({ id, type: 'response', flags: AUTHORITATIVE_ANSWER | (isMissing ? 3 : 0), questions, answers: ofType })
   }
 }

@@ -56,10 +56,14 @@ export class Imitation implements Platform {
   }
 
   async deploy(): Promise<void> {
-    for (const [i, old] of this.#containers.entries()) {
-      if (this.#recipe.isInPlace) await this.#stop(old)
-      this.#containers[i] = await this.#run(this.#recipe.isInPlace ? old.id : this.#nextId++)
-      if (!this.#recipe.isInPlace) await this.#stop(old)
+    const { rollout } = this.#recipe
+    const old = this.#containers.splice(0)
+    for (const batch of rollout === 'all at once' ? [old] : old.map((container) => [container])) {
+      const stop = (): Promise<unknown> => Promise.all(batch.map((container) => this.#stop(container)))
+      if (rollout === 'in place') await stop()
+      const ids = batch.map(({ id }) => (rollout === 'in place' ? id : this.#nextId++))
+      this.#containers.push(...(await Promise.all(ids.map((id) => this.#run(id)))))
+      if (rollout !== 'in place') await stop()
     }
   }
 

@@ -15,8 +15,8 @@ export interface Recipe {
   readonly dns: { readonly name: string; readonly search?: string; readonly lagMs: number }
   /** Whether the load balancer drains a container before the signal, or notices a second after it, or is nginx. */
   readonly balancer: 'drains' | 'lags' | 'nginx'
-  /** Whether a container stops before its replacement starts, with the same name and address. */
-  readonly isInPlace?: boolean
+  /** With `in place`, a container stops before its replacement starts, with the same name and address. */
+  readonly rollout: 'one by one' | 'all at once' | 'in place'
   /** Another address of each container, at which the others cannot reach it. */
   readonly otherAddress?: (id: number) => string
   /** A name for the container's own address in its `/etc/hosts`. */
@@ -45,6 +45,7 @@ function kubernetes(): Recipe {
     family: 4,
     dns: { name: `${service.metadata.name}.${search}`, search, lagMs: 1000 },
     balancer: 'lags',
+    rollout: 'one by one',
   }
 }
 
@@ -59,6 +60,7 @@ function compose(): Recipe {
     family: 4,
     dns: { name: 'shop', lagMs: 0 },
     balancer: 'nginx',
+    rollout: 'all at once',
   }
 }
 
@@ -74,6 +76,7 @@ function ecs(): Recipe {
     family: 4,
     dns: { name: 'shop.prod.internal', lagMs: 5000 },
     balancer: 'drains',
+    rollout: 'all at once',
     otherAddress: () => '169.254.172.2/22',
   }
 }
@@ -90,7 +93,7 @@ function fly(): Recipe {
     family: 6,
     dns: { name: `${app}.internal`, lagMs: 5000 },
     balancer: 'drains',
-    isInPlace: true,
+    rollout: 'in place',
     otherAddress: (id) => `2001:db8:f::${id}/128`,
     alias: 'fly-local-6pn',
   }
