@@ -46,7 +46,7 @@ const FRAMEWORKS: readonly Framework[] = [
     files: {
       'tsconfig.json': { compilerOptions: { ...NEST_OPTIONS, module: 'nodenext', target: 'es2023', outDir: 'dist' } },
     },
-    dev: ['node_modules/@nestjs/cli/bin/nest.js', 'start', '--watch'],
+    dev: ['node_modules/@nestjs/cli/bin/nest.js', 'start', '--watch', '--no-shell'],
   },
   {
     name: 'Hono',
