@@ -308,7 +308,7 @@ export class Agent implements AsyncDisposable {
    *   too, as in a reboot.
    * @returns The state that no peer confirmed within `leaveTimeoutMs`, as `node.leave()` does. It is also logged.
    * @example
-   * process.once('SIGTERM', () => void agent.leave({ restart: true }))
+   * const { unconfirmed } = await agent.leave({ restart: true })
    */
   async leave(
     options: { readonly restart?: boolean | undefined; readonly keepServices?: boolean | undefined } = {},

@@ -25,8 +25,8 @@ const stores = await Promise.all(
   [a, b].map((node) => node.store('flags', { durable: mkdtempSync('data-'), codec: 'text' })),
 )
 await Promise.all(stores.map((flags) => flags.ready()))
-await stores[0].set('beta', 'on', { replicas: 1 })
-assert.equal(await stores[1].get('beta'), 'on')
+await stores[0].set('beta', 'on', { replicas: 2 })
+assert.equal(stores[1].get('beta').value, 'on')
 
 const states = [new Map(), new Map()]
 const rings = [a, b].map((node, i) =>

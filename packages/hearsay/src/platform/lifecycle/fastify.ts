@@ -49,7 +49,7 @@ async function register(app: FastifyInstance, options: FastifyHearsayOptions): P
   app.addHook('preClose', async () => {
     if (isSignaled) return
     lifecycleOf(node).isStopping = true
-    await divertPeers(node, DEFAULT_LEAVE_TIMEOUT_MS / 2) // within Fastify's timeout for hooks
+    await divertPeers(node, DEFAULT_LEAVE_TIMEOUT_MS / 2)
     closeClients(node).catch((err: unknown) => app.log.error({ err }, 'closing socket.io failed'))
   })
   app.addHook('onClose', async () => {

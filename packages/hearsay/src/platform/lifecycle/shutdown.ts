@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { badOption, checkOptions, DELAY, isError, numbers, plural, withMethods } from 'hearsay-common'
 import { errorCode } from 'hearsay-common/node'
+import type { Logger } from '../../node/api.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 import { checkNode, type ManagedNode } from './probes.ts'
 import { ServerDrain } from './server-drain.ts'
@@ -115,8 +116,8 @@ async function shutDown(
     Math.max(1, Math.ceil(startedAt + DEADLINES[step] * timeoutMs - performance.now()))
   const fail = (problem: string, err?: unknown): void => {
     process.exitCode = 1
-    if (logger !== undefined) logger.error(isError(err) ? { err } : {}, `shutdown: ${problem}`)
-    else process.stderr.write(`hearsay: shutdown: ${problem}${err === undefined ? '' : `: ${inspect(err)}`}\n`)
+    if (!tryLog(logger, 'error', isError(err) ? { err } : {}, `shutdown: ${problem}`))
+      process.stderr.write(`hearsay: shutdown: ${problem}${err === undefined ? '' : `: ${inspect(err)}`}\n`)
   }
   /** Resolves with whether the action has ended before the deadline. */
   const attempt = (
@@ -133,7 +134,7 @@ async function shutDown(
   // A crash would lose the state. ERR_CLOSED is expected, as from a pending `await node.ready()`.
   process.on('uncaughtException', (error) => errorCode(error) === 'ERR_CLOSED' || fail('uncaught exception', error))
   lifecycle.isStopping = true
-  logger?.info({ signal, timeoutMs }, 'shutting down')
+  tryLog(logger, 'info', { signal, timeoutMs }, 'shutting down')
 
   const drainEnd = AbortSignal.timeout(remainingMs('servers'))
   await Promise.all([attempt('draining the rings', 'servers', () => divertPeers(node, timeoutMs / 4)), sleep(delayMs)])
@@ -154,6 +155,16 @@ async function shutDown(
     for (const { isOnDisk, message } of (await leaving).unconfirmed) if (!isOnDisk) fail(message)
   })
   await run('afterLeave', 'afterLeave', afterLeave)
+}
+
+/** Returns whether the line was logged. A logger may throw once the application has closed it. */
+function tryLog(logger: Logger | undefined, level: keyof Logger, fields: object, message: string): boolean {
+  try {
+    logger?.[level](fields, message)
+    return logger !== undefined
+  } catch {
+    return false
+  }
 }
 
 /** Hands over the keys for which other members forward HTTP requests to this one. */
