@@ -44,7 +44,7 @@ else {
   app.addContentTypeParser('*', (_request, _body, done) => done(null))
   app.all('/', (request, reply) => echo(request.raw, reply.hijack().raw))
 }
-new Server(server, { adapter: createAdapter(node), destroyUpgrade: false })
+new Server({ adapter: createAdapter(node) }).attach(server, { destroyUpgrade: false })
 
 if (app === undefined) await once(server.listen(0, '127.0.0.1'), 'listening')
 else await app.listen({ host: '127.0.0.1', port: 0 })

@@ -94,7 +94,10 @@ describe.concurrent('a project made from the guide to frameworks', () => {
     const closed = once(child, 'close')
     const kill = (): void => void (child.stdout.closed || process.kill(-(child.pid as number), 'SIGKILL'))
     onExit(kill)
-    context.onTestFinished(async () => void (await Promise.all([kill(), closed, seed.close()])))
+    context.onTestFinished(async () => {
+      kill()
+      await Promise.all([closed, seed.close()])
+    })
     let output = ''
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text))
 

@@ -77,7 +77,7 @@ function parsePair(text: string, origin: string): [string, string] {
 }
 
 /** Parses a boolean: true, yes, on or 1; false, no, off or 0. @throws {ConfigError} */
-export function parseSwitch(text: string, origin: string): boolean {
+function parseSwitch(text: string, origin: string): boolean {
   if (['true', 'yes', 'on', '1'].includes(text)) return true
   if (['false', 'no', 'off', '0'].includes(text)) return false
   throw new ConfigError(origin, `"${text}" must be true or false`)
