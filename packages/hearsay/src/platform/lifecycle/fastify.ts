@@ -1,5 +1,5 @@
 /** hearsay/fastify: ties a node to the life of a Fastify application. */
-import type { FastifyInstance, FastifyPluginAsync } from 'fastify'
+import type { FastifyInstance } from 'fastify'
 import { checkValue } from 'hearsay-common'
 import { DEFAULT_LEAVE_TIMEOUT_MS, lifecycleOf } from '../../node/leave.ts'
 import { checkNode, createProbes, type ManagedNode, type ProbeOptions } from './probes.ts'
@@ -22,13 +22,7 @@ export interface FastifyHearsayOptions extends ProbeOptions, Omit<ShutdownOption
  * await app.register(fastifyHearsay, { node })
  * await app.listen({ port: 8080 })
  */
-export const fastifyHearsay: FastifyPluginAsync<FastifyHearsayOptions> = Object.assign(register, {
-  // What fastify-plugin sets: the hooks then belong to the application, instead of an encapsulated context.
-  [Symbol.for('skip-override')]: true,
-  [Symbol.for('plugin-meta')]: { name: 'hearsay', fastify: '5.x' },
-})
-
-async function register(app: FastifyInstance, options: FastifyHearsayOptions): Promise<void> {
+export async function fastifyHearsay(app: FastifyInstance, options: FastifyHearsayOptions): Promise<void> {
   const { node, waitFor, signals = true, ...shutdown } = options
   checkNode('the option "node" of fastifyHearsay', node)
   checkValue('signals', signals, 'boolean')
@@ -59,3 +53,9 @@ async function register(app: FastifyInstance, options: FastifyHearsayOptions): P
     await shutdown.afterLeave?.()
   })
 }
+
+// What fastify-plugin sets: the hooks then belong to the application, instead of an encapsulated context.
+Object.assign(fastifyHearsay, {
+  [Symbol.for('skip-override')]: true,
+  [Symbol.for('plugin-meta')]: { name: 'hearsay', fastify: '5.x' },
+})
