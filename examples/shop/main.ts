@@ -10,11 +10,8 @@ import { config } from './config.ts'
 import { openShop, SHOP_PLUGINS } from './shop.ts'
 
 const logger = pino()
-const node = await createNode({
-  ...optionsFromEnv(),
-  logger,
-  plugins: [...SHOP_PLUGINS, openTelemetry(), prometheus()],
-})
+const plugins = [...SHOP_PLUGINS, openTelemetry(), prometheus()] as const
+const node = await createNode({ ...optionsFromEnv(), logger, plugins })
 const shop = await openShop(node, { ...config, logger })
 const app = createApp(node, shop, logger)
 

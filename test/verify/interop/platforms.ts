@@ -36,7 +36,15 @@ export const check: Check = {
       const project = new Project(join(folder, 'shop'), process.execPath, report, signal)
       cpSync(inProject('examples/shop'), project.folder, { recursive: true })
       const tarballs = await pack(['hearsay'], join(folder, 'packed'), report, signal)
-      await project.run('npm', 'install', '--prefer-offline', '--ignore-scripts', '--no-audit', PM2, ...tarballs)
+      await project.run(
+        'npm',
+        'install',
+        '--prefer-offline',
+        '--ignore-scripts',
+        '--no-engine-strict',
+        PM2,
+        ...tarballs,
+      )
       await project.run('npm', 'run', 'build')
       const runLane = async (names: readonly string[]): Promise<void> => {
         for (const name of names) {
@@ -65,7 +73,10 @@ async function deploy({ folder }: Project, name: string, size: CheckSize, ...sig
   const { replicas, deploys } = SIZES[size]
   const script = builtScript('test/features/platforms/platform-process.js')
   const command = [process.execPath, script, name, `${replicas}`, `${deploys}`, ...signal]
-  const { code, stdout, stderr } = await runOnPrivateMachine({ folders: ['/run'] }, command, { cwd: folder })
+  const { code, stdout, stderr } = await runOnPrivateMachine({ folders: ['/run'] }, command, {
+    cwd: folder,
+    timeoutMs: 280_000,
+  })
   return code === 0 ? (JSON.parse(stdout) as Result) : { problems: [`exit code ${code}: ${stderr}`], warnings: [] }
 }
 
