@@ -10,7 +10,8 @@ import { allExamples, type Example, PRELUDE } from './docstring-examples.ts'
 import { HOSTS, PROGRAMS } from './excerpts/servers.ts'
 
 /** An example that opens a port gets a machine of its own. The others share a few, and run in virtual time. */
-const OPENS_PORTS = /(?<!\.)createNode\(|createAgent\(|\bagent\.|etcdStore\(|new Server\(|operator\.(?:key|pub)/
+const OPENS_PORTS =
+  /(?<!\.)createNode\(|createAgent\(|\bagent\.|etcdStore\(|new Server\(|\.listen\(|sharedNode\(|operator\.(?:key|pub)/
 const SHARED_MACHINES = 4
 
 /** A loop over an endless stream. The streams of a query and of a key rotation end by themselves. */

@@ -8,15 +8,9 @@ import type { Check, Report } from '../check.ts'
 
 const NODE_MAJORS = [20, 22, 24]
 const TOOLS = ['typescript@5.9.3', '@types/node@20.19.43', 'jest@30.2.0']
-/** The other runtimes, each with the command that runs a file. Deno needs `run` only to signal itself. */
-const RUNTIMES = {
-  'bun@1.5.0': ['bun'],
-  'deno@2.9.6': [
-    'deno',
-    'run',
-    ...['net', 'env', 'sys', 'read', 'write', 'ffi', 'run'].map((name) => `--allow-${name}`),
-  ],
-}
+const RUNTIMES = ['bun@1.5.0', 'deno@2.9.6']
+/** Those in the documentation, and `run`, with which a test signals itself. */
+const DENO_PERMISSIONS = ['net', 'env', 'sys', 'read', 'write', 'ffi', 'run'].map((name) => `--allow-${name}`)
 const OPTIONAL_PEERS = ['@opentelemetry/api', 'lmdb', 'multicast-dns', 'prom-client', 'socket.io-adapter', 'yjs']
 const MAX_PACKAGES = 4
 const MAX_MEGABYTES = 11
@@ -100,8 +94,16 @@ async function checkLibrary(project: Project, tarballs: string[], major: number,
 }
 
 async function checkRuntimes(project: Project): Promise<void> {
-  await project.install(...Object.keys(RUNTIMES))
-  for (const [program = '', ...args] of Object.values(RUNTIMES)) {
+  await project.install('--ignore-scripts', ...RUNTIMES)
+  /** Returns a file in the package of binaries that npm has chosen for this platform. */
+  const binary = (scope: string, file: string): string => {
+    const folder = join(project.folder, 'node_modules', scope)
+    return join(folder, readdirSync(folder).toSorted()[0] ?? '', file)
+  }
+  for (const [program = '', ...args] of [
+    [binary('@oven', 'bin/bun')],
+    [binary('@deno', 'deno'), 'run', ...DENO_PERMISSIONS],
+  ]) {
     const files = ['import.mjs', 'require.cjs', 'service.mjs']
     await Promise.all(files.map((file) => project.expectOutput(/^ok$/m, program, ...args, file)))
     await project.expectOutput(/^done\n$/, program, ...args, 'optional-peers.mjs')
