@@ -52,7 +52,7 @@ export class Imitation implements Platform {
       `nameserver ${this.#addressOf(1)}\n${dns.search ? `search ${dns.search}\noptions ndots:5\n` : ''}`,
     )
     this.#containers = await Promise.all(Array.from({ length: this.replicas }, () => this.#run(this.#nextId++)))
-    if (balancer === 'nginx') await startNginx()
+    if (balancer === 'nginx') await startNginx((line) => this.logLines.push(line))
   }
 
   async deploy(): Promise<void> {
@@ -137,11 +137,11 @@ export class Imitation implements Platform {
   }
 }
 
-async function startNginx(): Promise<void> {
+async function startNginx(onLine: (line: string) => void): Promise<void> {
   const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path /run/${name};`)
   const http = `access_log off; ${folders.join(' ')} include ${process.cwd()}/nginx.conf;`
   writeFileSync('/run/nginx.conf', `daemon off; master_process off; pid /run/nginx.pid; events {} http { ${http} }`)
-  const nginx = new TestProcess(findPeer('nginx') ?? 'nginx', ['-e', 'stderr', '-c', '/run/nginx.conf'])
+  const nginx = new TestProcess(findPeer('nginx') ?? 'nginx', ['-e', 'stderr', '-c', '/run/nginx.conf'], {}, onLine)
   await waitUntil('nginx responds', () => isReady('http://127.0.0.1'), { seen: () => nginx.output })
 }
 

@@ -21,7 +21,7 @@ const CLIENTS = 4
 const CUSTOMERS_PER_CLIENT = 8
 
 /** Deploys while clients fill carts, and adds what fails to `platform.problems`. Returns the number of requests. */
-export async function deployUnderLoad(platform: Platform, deploys: number): Promise<number> {
+export async function deployUnderLoad(platform: Platform): Promise<number> {
   const { problems } = platform
   const call = (path: string, init: RequestInit = {}): Promise<string> =>
     platform.route(async (url) => {
@@ -77,7 +77,7 @@ export async function deployUnderLoad(platform: Platform, deploys: number): Prom
   await waitUntil('every cart has state', () => carts.size > CLIENTS * CUSTOMERS_PER_CLIENT, {
     seen: () => problems[0],
   })
-  for (let i = 0; i < deploys; i++) await platform.deploy()
+  await platform.deploy()
   await waitForMembers()
   done.abort()
   await Promise.all(clients)

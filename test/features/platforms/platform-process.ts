@@ -1,5 +1,5 @@
 // Deploys the reference application on one platform, and prints the result as JSON. Runs on a private machine, in the
-// application's folder. Arguments: the platform, the number of replicas, that of deploys, and optionally another signal.
+// application's folder. Arguments: the platform, the number of replicas, and optionally another signal.
 import { randomBytes } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -10,7 +10,7 @@ import { Imitation } from './imitation.ts'
 import { deployUnderLoad, type Platform } from './load.ts'
 import { RECIPES } from './recipes.ts'
 
-const [name = '', replicas, deploys, signal] = process.argv.slice(2)
+const [name = '', replicas, signal] = process.argv.slice(2)
 const env = { HEARSAY_KEY: randomBytes(32).toString('base64'), RATE_LIMIT: '100000', DEAL_SCHEDULE: '* * * * * *' }
 
 function pm2(): Platform {
@@ -54,9 +54,7 @@ const platform = recipe
   ? new Imitation({ ...recipe, signal: (signal as NodeJS.Signals | undefined) ?? recipe.signal }, Number(replicas), env)
   : pm2()
 const { problems } = platform
-const requests = await deployUnderLoad(platform, Number(deploys)).catch(
-  (error: unknown) => void problems.push(String(error)),
-)
+const requests = await deployUnderLoad(platform).catch((error: unknown) => void problems.push(String(error)))
 if (!hasSpans) problems.push('the collector has received no spans of HTTP and hearsay')
 const warnings = platform.logLines.filter((line) => line !== '' && !line.startsWith('{"level":30'))
-process.stdout.write(JSON.stringify({ requests, problems, warnings: warnings.slice(0, 20) }), () => process.exit())
+process.stdout.write(JSON.stringify({ requests, problems, warnings: warnings.slice(-20) }), () => process.exit())

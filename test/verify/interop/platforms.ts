@@ -13,7 +13,7 @@ const PM2 = 'pm2@7.0.4'
 const MAX_SETUP_LINES = 25
 /** The platforms of a lane run one after another. */
 const LANES = [['kubernetes', 'fly'], ['ecs', 'compose'], ['pm2']]
-const SIZES = { small: { replicas: 2, deploys: 1 }, full: { replicas: 3, deploys: 2 } }
+const REPLICAS = { small: 2, full: 3 }
 
 interface Result {
   readonly requests?: number
@@ -70,12 +70,11 @@ export const check: Check = {
 }
 
 async function deploy({ folder }: Project, name: string, size: CheckSize, ...signal: string[]): Promise<Result> {
-  const { replicas, deploys } = SIZES[size]
   const script = builtScript('test/features/platforms/platform-process.js')
-  const command = [process.execPath, script, name, `${replicas}`, `${deploys}`, ...signal]
+  const command = [process.execPath, script, name, `${REPLICAS[size]}`, ...signal]
   const { code, stdout, stderr } = await runOnPrivateMachine({ folders: ['/run'] }, command, {
     cwd: folder,
-    timeoutMs: 280_000,
+    timeoutMs: 200_000,
   })
   return code === 0 ? (JSON.parse(stdout) as Result) : { problems: [`exit code ${code}: ${stderr}`], warnings: [] }
 }

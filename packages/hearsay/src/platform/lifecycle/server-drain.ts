@@ -1,11 +1,13 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 
 /** The time in which a busy client sends its next request, or answers the closing handshake of a WebSocket. */
 const CLIENT_GRACE_MS = 250
 const POLL_MS = 10
+/** Twice the default length of a server's accept queue. */
+const MAX_QUEUED = 1024
 const REQUEST_CHANNEL = 'http.server.request.start'
 
 interface Exchange {
@@ -41,6 +43,7 @@ export class ServerDrain {
     this.#isDraining = true
     this.#responses.forEach(closeAfter)
     await this.#waitForSockets(signal)
+    await this.#emptyAcceptQueues(signal)
   }
 
   /** Stops listening, and waits for the running requests. Returns how many had not finished when the signal was aborted. */
@@ -72,6 +75,17 @@ export class ServerDrain {
   async #waitForSockets(signal: AbortSignal): Promise<void> {
     for (let ms = 0; ms < CLIENT_GRACE_MS && this.#sockets.size > 0 && !signal.aborted; ms += POLL_MS)
       await sleep(POLL_MS)
+  }
+
+  /** Closing a server resets the connections that it has not accepted yet, and Node.js accepts only one per turn. */
+  async #emptyAcceptQueues(signal: AbortSignal): Promise<void> {
+    let accepted = 0
+    const count = (): void => void accepted++
+    for (const server of this.#servers) server.on('connection', count)
+    await nextTurn() // from here on, each turn polls the sockets
+    for (let before = -1; accepted > before && accepted < MAX_QUEUED && !signal.aborted; await nextTurn())
+      before = accepted
+    for (const server of this.#servers) server.off('connection', count)
   }
 
   readonly #onExchange = (message: unknown): void => {
