@@ -19,7 +19,9 @@ function logged(...events: readonly NodeEvent[]): string[] {
     void lines.push(`${level} ${message} ${JSON.stringify(fields)}`)
   const logger = { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
   const onEvent = (listener: (event: NodeEvent) => void): void => events.forEach(listener)
-  eventLog(logger).setup({ host: { now: () => 0 }, onEvent } as never)
+  let now = 0
+  const joined = Object.fromEntries([['then', (onJoined: () => void) => onJoined()]]) // a promise that resolves at once
+  eventLog(logger).setup({ host: { now: () => now++ }, joined, onEvent } as never)
   return lines
 }
 
@@ -155,5 +157,18 @@ describe('the logger of a node', () => {
         'b: singleton started',
       ],
     ])
+  })
+
+  it('gets no warning when the node restarts under its name', async () => {
+    const net = virtualNetwork()
+    const warnings: string[] = []
+    const logger = { debug() {}, info() {}, warn: (_: object, line: string) => warnings.push(line), error() {} }
+    await net.createNode({ name: 'a' })
+    const b = await net.createNode({ name: 'b', join: 'a', logger })
+    await net.advance(3000)
+    await net.settle(b.leave())
+    await net.restart(b)
+    await net.advance(10_000)
+    expect(warnings).toEqual([])
   })
 })

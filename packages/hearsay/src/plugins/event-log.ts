@@ -54,10 +54,14 @@ export function eventLog(logger: Logger): Plugin {
     setup(context) {
       const limited = rateLimited(logger, () => context.host.now())
       const instances = new Map<string, string | undefined>()
+      let joinedAt = Number.POSITIVE_INFINITY
+      void context.joined.then(() => (joinedAt = context.host.now()))
       context.onEvent((baseEvent) => {
         const event = baseEvent as NodeEvent
         if (event.type === 'update' && isRestart(event.member, instances.get(event.member.name)))
           limited.info({ member: event.member.name, address: event.member.address }, 'member restarted')
+        else if (event.type === 'selfRefute' && context.host.now() <= joinedAt)
+          limited.debug({ incarnation: event.incarnation }, 'replaced the record of an earlier process with this name')
         else if (event.type !== 'join' || !event.member.self) logEvent(event, limited)
         if (event.type === 'join' || event.type === 'update') instances.set(event.member.name, event.member.instance)
         else if (event.type === 'reap') instances.delete(event.member.name)
