@@ -9,7 +9,10 @@ import type { Context } from './context.ts'
  * Makes publishers take turns, in order, while a protocol has no capacity for another message.
  *
  * @example
- * const queue = new PublishQueue(context, 100, 30_000) // tries every 100 ms, for up to 30 s
+ * const announcements: Plugin<{ queue: PublishQueue }> = {
+ *   name: 'announcements',
+ *   setup: (own) => ({ queue: new PublishQueue(own, 100, 30_000) }), // tries every 100 ms, for up to 30 s
+ * }
  */
 export class PublishQueue {
   readonly #context: Context
