@@ -35,6 +35,12 @@ export class DnsServer implements AsyncDisposable {
     const answers = this.records.get(questions[0]?.name ?? '')
     const isMissing = answers === undefined
     const ofType = answers?.filter(({ type }) => type === questions[0]?.type)
-    return encode({ id, type: 'response', flags: AUTHORITATIVE_ANSWER | (isMissing ? 3 : 0), questions, answers: ofType })
+    return encode({
+      id,
+      type: 'response',
+      flags: AUTHORITATIVE_ANSWER | (isMissing ? 3 : 0),
+      questions,
+      answers: ofType,
+    })
   }
 }

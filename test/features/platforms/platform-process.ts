@@ -43,10 +43,13 @@ function pm2(): Platform {
 
 let hasSpans = false
 createServer((request, response) => {
-  void text(request).then((body) => {
-    hasSpans ||= request.url === '/v1/traces' && body.includes('rpc.system') && body.includes('instrumentation-http')
-    response.end()
-  }, Boolean)
+  void text(request).then(
+    (body) => {
+      hasSpans ||= request.url === '/v1/traces' && body.includes('rpc.system') && body.includes('instrumentation-http')
+      return response.end()
+    },
+    () => {}, // the sender was killed
+  )
 }).listen(4318)
 
 const recipe = RECIPES[name]?.()

@@ -11,7 +11,7 @@ import { prometheus } from '../prom-client/index.ts'
 interface Exporter {
   readonly plugin: Plugin
   /** Returns the value of each series, without the labels that OpenTelemetry adds. */
-  scrape(): Promise<Record<string, number>>
+  readonly scrape: () => Promise<Record<string, number>>
 }
 
 function parse(text: string): Record<string, number> {

@@ -83,8 +83,11 @@ export class ServerDrain {
     const count = (): void => void accepted++
     for (const server of this.#servers) server.on('connection', count)
     await nextTurn() // from here on, each turn polls the sockets
-    for (let before = -1; accepted > before && accepted < MAX_QUEUED && !signal.aborted; await nextTurn())
-      before = accepted
+    for (let turn = 0; turn < MAX_QUEUED && !signal.aborted; turn++) {
+      const before = accepted
+      await nextTurn()
+      if (accepted === before) break
+    }
     for (const server of this.#servers) server.off('connection', count)
   }
 
