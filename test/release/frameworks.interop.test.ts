@@ -111,8 +111,8 @@ describe.concurrent('a project made from the guide to frameworks', () => {
       const answers = running.map(({ name }) => seed.request(name, 'greet', '', { codec: 'text' }).catch(String))
       return (await Promise.all(answers)).join()
     }
-    const failed: string[] = []
-    seed.on('fail', ({ name }) => failed.push(name))
+    let leaves = 0
+    seed.on('leave', () => leaves++)
     for (const greeting of ['hello', 'edit 1', 'edit 2', 'edit 3']) {
       if (greeting !== 'hello') project.write(file, code.replace("'hello'", `'${greeting}'`))
       await waitUntil(
@@ -124,6 +124,6 @@ describe.concurrent('a project made from the guide to frameworks', () => {
         },
       )
     }
-    expect(failed).toEqual([])
+    expect(leaves, 'each old node has left gracefully').toBeGreaterThanOrEqual(3)
   })
 })
