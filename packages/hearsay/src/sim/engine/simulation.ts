@@ -186,7 +186,7 @@ export class Simulation {
    * Adds an invariant. A violation makes the call that is running the simulation throw an {@link InvariantError}.
    *
    * @example
-   * sim.addInvariant(never('stream failure', ({ counters }) => counters.streamsFailed > 0))
+   * sim.addInvariant({ name: 'streams', check: ({ counters }) => (counters.streamsFailed > 0 ? 'one failed' : undefined) })
    */
   addInvariant(invariant: Invariant<Simulation>): void {
     if (invariant.everyMs === undefined) {
@@ -266,7 +266,7 @@ export class Simulation {
   }
 
   /**
-   * Runs the end-of-run checks of invariants such as `sometimes()`.
+   * Runs the end-of-run checks of the invariants that have `atEnd`.
    *
    * @throws {InvariantError} If one fails.
    */
