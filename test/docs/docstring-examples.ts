@@ -18,7 +18,7 @@ export interface Example {
 const AMBIENT = `
 import { createHash } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
-declare const node: HearsayNode<ReturnType<typeof clock | typeof endpointState | typeof gossipsub | typeof mailbox | typeof relay | typeof rumor | typeof import('hearsay/plugins')['crdt' | 'payloads' | 'store']>[]>
+declare const node: HearsayNode<ReturnType<typeof clock | typeof endpointState | typeof gossipsub | typeof mailbox | typeof relay | typeof rumor | typeof import('hearsay/plugins')['alertmanager' | 'crdt' | 'payloads' | 'store']>[]>
 declare const topic: Topic, store: ReplicatedStore, session: StoreSession, gauge: Gauge
 declare const likes: ReplicatedValue<GCounter>, agent: Agent, error: unknown, token: string
 declare const net: VirtualNetwork, a: typeof node, b: typeof node, c: typeof node

@@ -25,9 +25,6 @@ export interface ChromeTraceOptions {
 /**
  * Serializes a trace in Chrome's Trace Event Format, for Perfetto (ui.perfetto.dev) or chrome://tracing. Nodes are
  * tracks and messages are flows. Faults, and the periods in which a node is down or paused, are slices.
- *
- * @example
- * await writeFile('trace.json', toChromeTrace(sim.trace))
  */
 export function toChromeTrace(trace: readonly TraceEntry[], options: ChromeTraceOptions = {}): string {
   const maxEntries = integer(options.maxEntries ?? 200_000, 1, 'maxEntries')

@@ -6,19 +6,12 @@ import type { Invariant, InvariantKind } from 'hearsay/unstable'
  *
  * @param everyMs - The check interval in virtual milliseconds. Default: after every event in which a node emitted
  *   something.
- * @example
- * sim.addInvariant(always('a node is up', ({ nodes }) => nodes.some((node) => node.state === 'up'), 100))
  */
 export function always<S>(name: string, predicate: (sim: S) => boolean, everyMs?: number): Invariant<S> {
   return invariant('always', name, (sim) => (predicate(sim) ? undefined : 'the condition is false'), everyMs)
 }
 
-/**
- * Creates an invariant that requires `predicate` to be false at every check. See {@link always} for `everyMs`.
- *
- * @example
- * sim.addInvariant(never('stream failure', ({ counters }) => counters.streamsFailed > 0))
- */
+/** Creates an invariant that requires `predicate` to be false at every check. See {@link always} for `everyMs`. */
 export function never<S>(name: string, predicate: (sim: S) => boolean, everyMs?: number): Invariant<S> {
   return invariant('never', name, (sim) => (predicate(sim) ? 'the forbidden condition occurred' : undefined), everyMs)
 }
@@ -32,8 +25,6 @@ export type Deadline = number | { readonly healedAtMs: number; readonly withinMs
  *
  * @param everyMs - The check interval in virtual milliseconds, which also limits the precision. Default: 10.
  * @throws {RangeError} If the deadline is negative or not finite.
- * @example
- * sim.addInvariant(eventually('all up', ({ nodes }) => nodes.every((node) => node.state === 'up'), 30_000))
  */
 export function eventually<S extends { readonly now: number }>(
   name: string,
@@ -57,9 +48,6 @@ export function eventually<S extends { readonly now: number }>(
 /**
  * Creates an invariant that requires `predicate` to be true at least once in the run, to confirm that a scenario was
  * exercised. It fails in `Simulation.finish()`. State is kept per simulation.
- *
- * @example
- * sim.addInvariant(sometimes('packet loss', ({ counters }) => counters.datagramsLost > 0))
  */
 export function sometimes<S extends object>(
   name: string,

@@ -1,11 +1,6 @@
 import type { TraceEntry } from 'hearsay/unstable'
 
-/**
- * Serializes a trace as JSON Lines with a fixed field order, so that two runs can be compared with `diff`.
- *
- * @example
- * await writeFile('trace.jsonl', toJsonLines(sim.trace))
- */
+/** Serializes a trace as JSON Lines with a fixed field order, so that two runs can be compared with `diff`. */
 export function toJsonLines(trace: readonly TraceEntry[]): string {
   return trace.map((entry) => `${line(entry)}\n`).join('')
 }

@@ -26,21 +26,12 @@ export const REPLAY_FILE_SCHEMA = 'hearsay-replay/1'
  * Creates a validated replay file.
  *
  * @throws {RangeError} If a field is invalid or would not survive JSON serialization. The message names the field.
- * @example
- * const { seed, traceHash } = sim
- * const replay = createReplayFile({ commit: '1a2b3c4', seed, options: {}, schedule: [], fingerprint: null, traceHash })
  */
 export function createReplayFile(parts: Omit<ReplayFile, 'schema'>): ReplayFile {
   return checkReplayFile({ schema: REPLAY_FILE_SCHEMA, ...parts })
 }
 
-/**
- * Serializes a replay file as one line of JSON.
- *
- * @example
- * const replay = parseReplayFile(await readFile('run.json', 'utf8'))
- * await writeFile('no-faults.json', stringifyReplayFile({ ...replay, schedule: [] }))
- */
+/** Serializes a replay file as one line of JSON. */
 export function stringifyReplayFile(replay: ReplayFile): string {
   return JSON.stringify(replay)
 }
@@ -50,8 +41,6 @@ export function stringifyReplayFile(replay: ReplayFile): string {
  *
  * @throws {RangeError} If a field is invalid. The message names the field.
  * @throws {SyntaxError} If the text is not JSON.
- * @example
- * const { seed, schedule } = parseReplayFile(await readFile('run.json', 'utf8'))
  */
 export function parseReplayFile(text: string): ReplayFile {
   return checkReplayFile(JSON.parse(text))

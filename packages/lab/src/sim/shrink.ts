@@ -110,10 +110,6 @@ export interface ShrinkResult extends ShrinkCase {
  *
  * @throws {RangeError} If an option is invalid.
  * @throws {Error} If the original case does not reproduce the violation.
- * @example
- * function minimize(schedule: FaultSchedule, error: InvariantError, run: ShrinkOptions['run']) {
- *   return shrink({ schedule, nodes: 10 }, { run, fingerprint: error.fingerprint }).schedule
- * }
  */
 export function shrink(failing: ShrinkCase, options: ShrinkOptions): ShrinkResult {
   const steps = shrinkSteps(failing, options)
@@ -122,17 +118,7 @@ export function shrink(failing: ShrinkCase, options: ShrinkOptions): ShrinkResul
   return step.value
 }
 
-/**
- * Like {@link shrink}, for runs that are asynchronous. Yields each candidate, and expects its outcome in return.
- *
- * @example
- * async function minimize(failing: ShrinkCase, run: (candidate: ShrinkCase) => Promise<ShrinkRun>) {
- *   const steps = shrinkSteps(failing, { fingerprint: 'never/split brain' })
- *   let step = steps.next()
- *   while (step.done !== true) step = steps.next(await run(step.value))
- *   return step.value
- * }
- */
+/** Like {@link shrink}, for runs that are asynchronous. Yields each candidate, and expects its outcome in return. */
 export function shrinkSteps(
   failing: ShrinkCase,
   options: Omit<ShrinkOptions, 'run'>,
