@@ -8,7 +8,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $value }} members of {{ $labels.job }} have failed and not recovered'
-          action: 'List them with hearsay members --status failed, and restart them. Failed members are removed after 24 hours.'
+          action: 'List them with hearsay members --status failed, or find them in the logs. Restart them, or remove those that will not return, with hearsay remove or node.remove(). Otherwise they are removed after 24 hours.'
 
       - alert: HearsayMembersDisagree
         expr: max by (job) (hearsay_view_digest) != min by (job) (hearsay_view_digest)

@@ -15,12 +15,15 @@ spec:
   strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } }
   selector: { matchLabels: { app: shop } }
   template:
-    metadata: { labels: { app: shop } }
+    metadata:
+      labels: { app: shop }
+      annotations: { prometheus.io/scrape: 'true', prometheus.io/port: '3000' }
     spec:
       terminationGracePeriodSeconds: 30
       containers:
         - name: shop
           image: shop
+          resources: { requests: { cpu: 250m, memory: 256Mi } } # no CPU limit: a throttled node looks failed
           env:
             - { name: HEARSAY_BIND, value: '0.0.0.0:7946' }
             - { name: HEARSAY_JOIN, value: shop-gossip }

@@ -1,4 +1,5 @@
 // A service that owns 100 ring keys. The argument selects its server, or a way in which it misbehaves.
+import dns from 'node:dns'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -11,14 +12,16 @@ import { createAdapter } from 'hearsay/socket.io'
 import { Server } from 'socket.io'
 
 const [, , mode] = process.argv
-const node = await createNode({ ...optionsFromEnv(), plugins: [ring()] })
+const reject = (): Promise<never> => Promise.reject(new Error('the log is full'))
+const logger = mode === 'faulty logger' ? { debug() {}, info() {}, warn() {}, error: reject } : undefined
+const node = await createNode({ ...optionsFromEnv(), logger, plugins: [ring()] })
 const state = new Map<string, number>()
 const counts = node.ring('counts', { state })
 const options = {
   timeoutMs: mode === 'faulty' ? 10_000 : 120_000,
   beforeLeave(): unknown {
     console.log('beforeLeave', node.isClosed)
-    if (mode === 'faulty') void Promise.reject(new Error('a bug'))
+    if (mode?.startsWith('faulty') === true) void Promise.reject(new Error('a bug'))
     return mode === 'stuck' ? new Promise(() => {}) : undefined
   },
   afterLeave: () => sleep(10).then(() => console.log('afterLeave', node.isClosed)),
@@ -27,11 +30,24 @@ const options = {
 /** Echoes the body, so that the client decides when the request ends. */
 function echo(request: IncomingMessage, response: ServerResponse): void {
   if (request.headers.accept === 'text/event-stream') response.flushHeaders()
+  else if (request.url === '/?events') response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders()
+  else if (request.url === '/?download') response.end(Buffer.alloc(30_000_000))
   else request.resume().once('end', () => response.end('done'))
 }
 
+// Fastify opens a server for each address of localhost, and the tests connect to the second.
+if (mode === 'fastify on localhost') {
+  const addresses = ['127.0.0.2', '127.0.0.1'].map((address) => ({ address, family: 4 }))
+  const lookup = (host: string, ...rest: unknown[]): void => {
+    const done = rest.at(-1) as (...result: unknown[]) => void
+    if (host === 'localhost' && (rest[0] as { all?: boolean }).all === true) process.nextTick(done, null, addresses)
+    else process.nextTick(done, null, host === 'localhost' ? '127.0.0.2' : host, 4)
+  }
+  Object.assign(dns, { lookup })
+}
+
 const probes = createProbes(node)
-const app = mode === 'fastify' ? fastify() : undefined
+const app = mode?.startsWith('fastify') === true ? fastify() : undefined
 const server =
   app?.server ?? createServer((request, response) => probes(request, response, () => echo(request, response)))
 server.on(
@@ -47,7 +63,7 @@ else {
 new Server({ adapter: createAdapter(node) }).attach(server, { destroyUpgrade: false })
 
 if (app === undefined) await once(server.listen(0, '127.0.0.1'), 'listening')
-else await app.listen({ host: '127.0.0.1', port: 0 })
+else await app.listen({ host: mode === 'fastify' ? '127.0.0.1' : 'localhost', port: 0 })
 console.log('port', (server.address() as AddressInfo).port)
 await counts.ready()
 for (let i = 0; state.size < 100; i++) if (counts.owns(`key-${i}`)) state.set(`key-${i}`, i)

@@ -33,6 +33,14 @@ async function beginUpload(port: number): Promise<ClientRequest> {
   return upload
 }
 
+async function isRefused(port: number): Promise<boolean> {
+  const socket = connect(port, '127.0.0.1')
+  return once(socket, 'connect').then(
+    () => !socket.destroy(),
+    () => true,
+  )
+}
+
 describe.concurrent('handleShutdown()', () => {
   it.for([
     ['http', 'SIGTERM'],
@@ -73,6 +81,37 @@ describe.concurrent('handleShutdown()', () => {
     service.signal('SIGTERM')
     expect([await exitCode(), state.size]).toEqual([1, 100])
     expect(service.output).toMatch(/1 request did not finish in time.*uncaught exception: Error: a bug.*afterLeave/s)
+  })
+
+  it.for(['http', 'fastify'])(
+    'finishes a download, and cuts a stream that its response announces: %s',
+    async (mode, context) => {
+      const { service, port, exitCode } = await start(mode, context)
+      const eventsEnded = (await fetch(`http://127.0.0.1:${port}/?events`)).text().catch(() => {})
+      const [download] = await once(request(`http://127.0.0.1:${port}/?download`).end(), 'response')
+      service.signal('SIGTERM')
+      await waitUntil('the server has closed', () => isRefused(port))
+      expect((await text(download)).length).toBe(30_000_000)
+      expect(await exitCode(), service.output).toBe(0)
+      await eventsEnded
+    },
+  )
+
+  it('drains every server of Fastify', async (context) => {
+    const { service, port, exitCode } = await start('fastify on localhost', context)
+    const upload = await beginUpload(port)
+    service.signal('SIGTERM')
+    await waitUntil('the server has closed', () => isRefused(port))
+    expect(service.output).not.toContain('beforeLeave')
+    expect(await text((await once(upload.end(), 'response'))[0])).toBe('done')
+    expect(await exitCode(), service.output).toBe(0)
+  })
+
+  it('hands over although each report of a problem causes another', async (context) => {
+    const { state, service, exitCode } = await start('faulty logger', context)
+    service.signal('SIGTERM')
+    await waitUntil('the service exits', () => service.child.exitCode !== null)
+    expect([await exitCode(), state.size]).toEqual([1, 100])
   })
 
   it('exits with 1 if no member takes the state', async (context) => {

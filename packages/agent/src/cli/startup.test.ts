@@ -9,7 +9,7 @@ const COMMANDS = [
 ].map((match) => match[1] as string)
 
 /** The packages that a command may load before its action runs. Each adds its load time to the command. */
-const LIGHT_PACKAGES = ['commander', 'hearsay-common', 'picocolors']
+const LIGHT_PACKAGES = ['commander', 'hearsay-common', 'hearsay-common/settings', 'picocolors']
 
 /** Returns the files and packages that the given files load through static imports, directly or indirectly. */
 function staticImports(...entries: readonly string[]): { files: string[]; packages: string[] } {

@@ -2,6 +2,9 @@ import { errorMessage } from '../errors.ts'
 import { readConfiguredFile } from './read-file.ts'
 import { coerceSettings, ConfigError, oneOf, parseOff, readNumber, type SettingsMap, settingValue } from './values.ts'
 
+/** A private key, or the base64 of a cluster key. Without padding, it must differ from a path such as `run/secrets/key`. */
+const SECRET = /hs-sec-|-----BEGIN|^[\w+/]{22,43}=+$|^(?!\/)(?=.*[A-Z])(?=.*\d)[A-Za-z\d+/]{32}$/
+
 /** The library's allowed values, and its defaults, which give the names and types of the keys of each map. */
 export type KnownValues = Readonly<Record<'accrual' | 'partition' | 'reputation' | 'serf' | 'storm', object>> &
   Readonly<Record<'dialect' | 'transport', readonly string[]>> & { readonly profiles: { readonly lan: object } }
@@ -12,6 +15,8 @@ export type KnownValues = Readonly<Record<'accrual' | 'partition' | 'reputation'
  */
 export function readNodeSettings(settings: SettingsMap, known: KnownValues): Record<string, unknown> {
   const keys = readKeys(settings, 'key')
+  const tls = settings.get('tls')
+  for (const value of Object.values(tls?.value ?? {})) pathOf({ value, origin: tls?.origin ?? '' })
   return {
     name: settingValue(settings, 'name'),
     bind: settingValue(settings, 'bind'),
@@ -19,7 +24,7 @@ export function readNodeSettings(settings: SettingsMap, known: KnownValues): Rec
     join: settingValue(settings, 'join'),
     tags: settingValue(settings, 'tags'),
     key: keys.length > 0 ? keys : undefined,
-    keyring: settingValue(settings, 'keyring'),
+    keyring: pathOf(settings.get('keyring')),
     strict: readStrict(settings),
     label: settingValue(settings, 'label'),
     region: settingValue(settings, 'region'),
@@ -72,16 +77,22 @@ export function readKeys(settings: SettingsMap, setting: 'key' | 'wanKey'): read
   if (file === undefined) return (configured?.value ?? []) as readonly string[]
   if (configured !== undefined)
     throw new ConfigError(file.origin, `keys are also set by ${configured.origin}: use only one of the two`)
-  return parseKeyFile(file.value as string, file.origin)
+  return parseKeyFile(pathOf(file) as string, file.origin)
 }
 
 /** Reads the file that a setting names. A secret on the command line would be visible in the process list. */
 export function readSecret(settings: SettingsMap, setting: string): string | undefined {
   const file = settings.get(setting)
   if (file === undefined) return undefined
-  const key = readText(file.value as string, file.origin)
+  const key = readText(pathOf(file) as string, file.origin)
   if (key === '') throw new ConfigError(file.origin, `${file.value as string} contains no key`)
   return key
+}
+
+/** Returns the path in a setting. Refuses a key in its place, which a later error about the file would quote. */
+function pathOf(setting: { readonly value: unknown; readonly origin: string } | undefined): string | undefined {
+  if (setting === undefined || !SECRET.test(String(setting.value))) return setting?.value as string | undefined
+  throw new ConfigError(setting.origin, 'this must be the path of a file, not the key itself')
 }
 
 function readText(path: string, origin: string): string {
@@ -131,7 +142,7 @@ function readStrict(settings: SettingsMap): object | undefined {
 function readFile(settings: SettingsMap, key: string): { text: string; origin: string } | undefined {
   const { value, origin = '' } = settings.get(key) ?? {}
   if (typeof value !== 'string') return undefined
-  if (value.includes('hs-sec-')) throw new ConfigError(origin, `${key} must be the path of a file, not a private key`)
+  pathOf({ value, origin })
   try {
     return { text: readConfiguredFile(value), origin }
   } catch (error) {

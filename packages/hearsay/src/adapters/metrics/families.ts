@@ -143,6 +143,46 @@ export const FAMILIES: readonly MetricFamily[] = [
   gauge('members_missing', 'Members of the agreed membership that are unreachable.', ({ partition }) =>
     partition === undefined ? [] : [[{}, partition.view.missing.length]],
   ),
+  gauge(
+    'ring_owners',
+    'Members that own keys, by ring.',
+    ({ stats }) => stats.rings?.map(({ name: ring, owners }) => [{ ring }, owners]) ?? [],
+  ),
+  counter(
+    'ring_requests_total',
+    'Requests that this node has made, by ring.',
+    ({ stats }) => stats.rings?.map(({ name: ring, requests }) => [{ ring }, requests]) ?? [],
+  ),
+  counter(
+    'ring_requests_failed_total',
+    'Requests of this node that have failed, by ring.',
+    ({ stats }) => stats.rings?.map(({ name: ring, failed }) => [{ ring }, failed]) ?? [],
+  ),
+  counter(
+    'ring_keys_sent_total',
+    'Keys that this node has handed over, by ring.',
+    ({ stats }) => stats.rings?.map(({ name: ring, keysSent }) => [{ ring }, keysSent]) ?? [],
+  ),
+  gauge(
+    'singleton_running',
+    'Whether this node runs a singleton: 1 or 0.',
+    ({ stats }) => stats.singletons?.map(({ name: singleton, isRunning }) => [{ singleton }, Number(isRunning)]) ?? [],
+  ),
+  counter(
+    'cache_hits_total',
+    'Reads that found a valid entry, by cache.',
+    ({ stats }) => stats.cache?.caches.map(({ name: cache, hits }) => [{ cache }, hits]) ?? [],
+  ),
+  counter(
+    'cache_misses_total',
+    'Reads that found no valid entry, by cache.',
+    ({ stats }) => stats.cache?.caches.map(({ name: cache, misses }) => [{ cache }, misses]) ?? [],
+  ),
+  gauge(
+    'cache_confirmed',
+    'Whether this node knows that it has missed no invalidation: 1 or 0.',
+    ({ stats }) => stats.cache?.caches.map(({ name: cache, isConfirmed }) => [{ cache }, Number(isConfirmed)]) ?? [],
+  ),
   gauge('store_keys', 'Keys that have a value, by store.', ({ stores }) =>
     stores.map(({ name, size }) => [{ store: name }, size]),
   ),

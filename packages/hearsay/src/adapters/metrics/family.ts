@@ -4,6 +4,7 @@ import type { FederationStats } from '../../features/federation/index.ts'
 import type { Partition } from '../../features/partition/index.ts'
 import type { StoreInfo } from '../../features/store/index.ts'
 import type { Member } from '../../node/api.ts'
+import type { cache, ring, singleton } from '../../plugins/index.ts'
 import type { NodeStats } from '../../plugins/plan-node.ts'
 import type { Finding } from '../../transport/ports.ts'
 import type { Beacons } from './beacons.ts'
@@ -11,7 +12,9 @@ import type { StateChanges } from './state-changes.ts'
 
 /** A node's state at the time of a scrape. */
 export interface MetricsSnapshot {
-  readonly stats: NodeStats & { readonly federation?: FederationStats }
+  readonly stats: NodeStats & { readonly federation?: FederationStats } & Partial<
+      NodeStats<ReturnType<typeof cache | typeof ring | typeof singleton>[]>
+    >
   readonly members: readonly Member[]
   readonly findings: readonly Finding[]
   readonly catalog: CatalogView | undefined

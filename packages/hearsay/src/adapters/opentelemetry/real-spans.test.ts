@@ -2,13 +2,15 @@ import { hasSubscribers } from 'node:diagnostics_channel'
 import { SpanStatusCode } from '@opentelemetry/api'
 import { tracing } from '@opentelemetry/sdk-node'
 import { describe, expect, it } from 'vitest'
+import { ring } from '../../plugins/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { openTelemetry } from './index.ts'
 
 async function traced(processor: Partial<tracing.SpanProcessor> = {}) {
   const exporter = new tracing.InMemorySpanExporter()
   const spanProcessors = [Object.assign(new tracing.SimpleSpanProcessor(exporter), processor)]
-  const plugins = [openTelemetry({ tracerProvider: new tracing.BasicTracerProvider({ spanProcessors }) })]
+  const tracerProvider = new tracing.BasicTracerProvider({ spanProcessors })
+  const plugins = [ring(), openTelemetry({ tracerProvider })] as const
   const net = virtualNetwork()
   const node = await net.createNode({ name: 'a', plugins })
   return { net, node, spans: () => exporter.getFinishedSpans() }
@@ -35,6 +37,16 @@ describe('the spans of a node', () => {
     await net.settle(Promise.allSettled([node.request('a', 'pay'), node.request('a', 'hearsay.topics.describe')]))
     const span = { name: 'pay', attributes: { 'error.type': 'ERR_FUNDS' }, status: { code: SpanStatusCode.ERROR } }
     expect(spans()).toMatchObject([span, span])
+    await net.settle(node.close())
+  })
+
+  it('leave out the key of a ring, also if a handler passes its error on', async () => {
+    const { net, node, spans } = await traced()
+    const limits = node.ring('limits', { handle: () => net.sleep(5000) })
+    node.handle('outer', async () => void (await limits.request('SECRET', 1, { timeoutMs: 1000 })))
+    await net.settle(Promise.allSettled([node.request('a', 'outer'), net.sleep(6000)]))
+    expect(spans()).toHaveLength(4)
+    expect(JSON.stringify(spans().map(({ status, attributes }) => [status, attributes]))).not.toContain('SECRET')
     await net.settle(node.close())
   })
 

@@ -118,7 +118,9 @@ function endSpan(span: Span, operation: Operation): void {
   if ('error' in operation) {
     const { code, name } = Object(operation.error) as { code?: unknown; name?: unknown }
     span.setAttribute('error.type', [code, name].find((type) => typeof type === 'string') ?? '_OTHER')
-    span.setStatus({ code: SpanStatusCode.ERROR, message: errorMessage(operation.error) })
+    // These messages can quote the key of a ring.
+    const isQuiet = 'ring' in operation || name === 'HearsayError' || name === 'RemoteError'
+    span.setStatus({ code: SpanStatusCode.ERROR, ...(!isQuiet && { message: errorMessage(operation.error) }) })
   } else if ('port' in operation) span.setAttributes({ 'http.response.status_code': statusCode })
   else if ('topic' in operation && !('id' in operation)) span.setAttributes({ 'messaging.message.id': id })
   span.end()

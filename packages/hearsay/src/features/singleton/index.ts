@@ -64,7 +64,13 @@ const RULES: Rules<AnyOptions> = {
  * const node = await createNode({ plugins: [singleton()] })
  * node.singleton('migrations', () => console.log(`${node.name} runs the migrations`))
  */
-export function singleton(...none: []): Plugin<SingletonApi> {
+export function singleton(
+  ...none: []
+): Plugin<
+  SingletonApi,
+  never,
+  { readonly singletons: readonly { readonly name: string; readonly isRunning: boolean }[] }
+> {
   checkNoOptions('singleton', none, 'node.singleton()')
   return {
     name: 'singleton',
@@ -75,6 +81,7 @@ export function singleton(...none: []): Plugin<SingletonApi> {
       context.hook('drain', async ({ signal }) => {
         await Promise.allSettled([...strict].map((runner) => runner.close({ signal }))) // a ring drains by itself
       })
+      context.stats(() => ({ singletons: [...runners.values()].map(({ name, isRunning }) => ({ name, isRunning })) }))
       context.hook('closing', () => {
         for (const runner of runners.values()) runner.stop()
       })

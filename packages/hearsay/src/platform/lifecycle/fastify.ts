@@ -3,7 +3,7 @@ import type { FastifyInstance } from 'fastify'
 import { checkValue } from 'hearsay-common'
 import { DEFAULT_LEAVE_TIMEOUT_MS, lifecycleOf } from '../../node/leave.ts'
 import { checkNode, createProbes, type ManagedNode, type ProbeOptions } from './probes.ts'
-import { closeClients, divertPeers, handleShutdown, type ShutdownOptions } from './shutdown.ts'
+import { closeClients, divertPeers, type ShutdownOptions, watchSignals } from './shutdown.ts'
 
 /** Options for {@link fastifyHearsay}: a node, and the options of `createProbes()` and `handleShutdown()`. */
 export interface FastifyHearsayOptions extends ProbeOptions, Omit<ShutdownOptions, 'server'> {
@@ -39,7 +39,14 @@ export async function fastifyHearsay(app: FastifyInstance, options: FastifyHears
       await app.close()
     }
   }
-  if (signals) handleShutdown(node, { ...shutdown, server: app.server, beforeLeave })
+  if (signals) {
+    const { servers } = watchSignals(node, { ...shutdown, server: app.server, beforeLeave })
+    // Fastify opens a server for each address of `localhost`, and exposes only the first.
+    app.addHook('onRequest', ({ raw }, reply, done) => {
+      servers.adopt(raw, reply.raw)
+      done()
+    })
+  }
   app.addHook('preClose', async () => {
     if (isSignaled) return
     lifecycleOf(node).isStopping = true

@@ -45,6 +45,15 @@ describe('optionsFromEnv()', () => {
     expect(read).toThrow(new RegExp(`^${name}: (?!.*c2VjcmV0).*${form.source}`))
   })
 
+  it.for([
+    ['HEARSAY_KEY_FILE', 'c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0'],
+    ['HEARSAY_STRICT_KEY_FILE', 'c2VjcmV0c2VjcmV0c2Vjcg=='],
+    ['HEARSAY_KEYRING', 'c2VjcmV0c2VjcmV0c2Vjcg=='],
+    ['HEARSAY_TLS', 'cert=a,ca=a,key=-----BEGIN PRIVATE KEY-----c2VjcmV0'],
+  ] as const)('does not quote a key that is in %s by mistake', ([name, value]) => {
+    expect(() => optionsFromEnv({ [name]: value })).toThrow(new RegExp(`^${name}: (?!.*c2VjcmV0).*path of a file`))
+  })
+
   it('warns of a misspelled variable, but not of those that Kubernetes injects', () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
     optionsFromEnv({ HEARSAY_JION: 'a', HEARSAY_PORT: 'tcp://10.0.0.1:7946', HEARSAY_SERVICE_HOST: '10.0.0.1' })
@@ -94,6 +103,15 @@ describe('handleShutdown()', () => {
     expect(() => handleShutdown(node, { delayMs: 1000 })).toThrow('half of timeoutMs, which is 1440')
     expect(process.listenerCount('SIGINT')).toBe(listeners)
   })
+
+  it('keeps its handlers if the node closes without a leave, because the other steps remain', async () => {
+    const [net, listeners] = [virtualNetwork(), process.listenerCount('SIGINT')]
+    const node = await net.createNode()
+    const dispose = handleShutdown(node)
+    await net.settle(node.close())
+    expect(process.listenerCount('SIGINT')).toBe(listeners + 1)
+    dispose()
+  })
 })
 
 describe('fastifyHearsay', () => {
@@ -129,6 +147,14 @@ describe('sharedNode()', () => {
     evaluate(3)
     expect(await first()).toBe(3)
     expect(nodes.map(({ isClosed }) => isClosed)).toEqual([true, true, true, false])
+  })
+
+  it('replaces a node whose setup never ends', async () => {
+    const stuck = sharedNode({ bind: '127.0.0.1:0' }, (node) => new Promise(() => nodes.push(node)))()
+    await vi.waitUntil(() => nodes.length === 1, 60_000)
+    void evaluate(1)()
+    await vi.waitUntil(() => nodes.length === 2, 20_000)
+    expect([await stuck, nodes[0]?.isClosed]).toEqual([1, true])
   })
 
   it('keeps the first node in production', async () => {

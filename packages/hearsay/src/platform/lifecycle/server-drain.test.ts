@@ -18,6 +18,6 @@ it('answers the connections that wait in the accept queue when the server closes
 
   const signal = AbortSignal.timeout(30_000)
   await drain.endKeepAlive(signal)
-  expect(await drain.close(signal)).toBe(0)
+  expect(await drain.close(signal)).toEqual([])
   expect((await Promise.all(responses)).filter((response) => !response.endsWith('done'))).toEqual([])
 })

@@ -30,12 +30,15 @@ export class ServerDrain {
   constructor(servers: readonly Server[] | undefined) {
     this.#servers = new Set(servers)
     if (servers === undefined) subscribe(REQUEST_CHANNEL, this.#onExchange)
-    for (const server of this.#servers)
-      server.on('connection', this.#onSocket).prependListener('request', this.#onRequest)
+    for (const server of this.#servers) this.#watch(server)
   }
 
-  get isListening(): boolean {
-    return [...this.#servers].some((server) => server.listening)
+  /** Adds the server of a request that is running, if that is a further one. */
+  adopt(request: IncomingMessage, response: ServerResponse): void {
+    const server = Reflect.get(request.socket, 'server') as Server | undefined
+    if (server === undefined || this.#servers.has(server)) return
+    this.#servers.add(this.#watch(server))
+    this.#onRequest(request, response)
   }
 
   /** Asks clients to close their connections after the next response, and gives the busy ones time for that. */
@@ -46,17 +49,19 @@ export class ServerDrain {
     await this.#emptyAcceptQueues(signal)
   }
 
-  /** Stops listening, and waits for the running requests. Returns how many had not finished when the signal was aborted. */
-  async close(signal: AbortSignal): Promise<number> {
+  /** Stops listening, and waits for the running requests. Returns those that had not finished when the signal was aborted. */
+  async close(signal: AbortSignal): Promise<IncomingMessage[]> {
+    const running = (): ServerResponse[] => [...this.#responses].filter((response) => !isEventStream(response))
     for (const server of this.#servers) {
+      this.#protectDownloads(server)
       if (server.listening) server.close()
       else server.once('listening', () => server.close())
     }
     do {
-      while (this.#responses.size > 0 && !signal.aborted) await sleep(POLL_MS)
+      while (running().length > 0 && !signal.aborted) await sleep(POLL_MS)
       await this.#waitForSockets(signal) // a connection that has just opened may still send a request
-    } while (this.#responses.size > 0 && !signal.aborted)
-    return this.#responses.size
+    } while (running().length > 0 && !signal.aborted)
+    return running().map(({ req }) => req)
   }
 
   /** Cuts the connections that remain after a short wait: WebSockets, event streams and unfinished requests. */
@@ -70,6 +75,17 @@ export class ServerDrain {
   dispose(): void {
     unsubscribe(REQUEST_CHANNEL, this.#onExchange)
     for (const server of this.#servers) server.off('connection', this.#onSocket).off('request', this.#onRequest)
+  }
+
+  #watch(server: Server): Server {
+    return server.on('connection', this.#onSocket).prependListener('request', this.#onRequest)
+  }
+
+  /** `close()` destroys the idle connections, and Node.js counts one as idle while its ended response is still being sent. */
+  #protectDownloads(server: Server & { closeIdleConnections?: () => void }): void {
+    const closeIdle = server.closeIdleConnections?.bind(server)
+    if (closeIdle === undefined) return
+    server.closeIdleConnections = () => [...this.#responses].some(({ writableEnded }) => writableEnded) || closeIdle()
   }
 
   async #waitForSockets(signal: AbortSignal): Promise<void> {
@@ -104,12 +120,17 @@ export class ServerDrain {
   readonly #onRequest = (request: IncomingMessage, response: ServerResponse): void => {
     if (request.httpVersionMajor === 1) this.#onSocket(request.socket)
     if (this.#isDraining) closeAfter(response)
-    if (request.headers.accept === 'text/event-stream') return // it never ends, and its client reconnects
     const track = (): void => void this.#responses.add(response.once('close', () => this.#responses.delete(response)))
     if (response.socket === null)
       response.once('socket', track) // pipelined: until then, it gets no `close` event
     else track()
   }
+}
+
+/** Such a response never ends, and its client reconnects. The headers of `writeHead()` can be read only as they were sent. */
+function isEventStream(response: ServerResponse): boolean {
+  const headers = `${String(Reflect.get(response, '_header'))}\ncontent-type: ${String(response.getHeader('content-type'))}`
+  return response.req.headers.accept === 'text/event-stream' || /^content-type: text\/event-stream/im.test(headers)
 }
 
 function closeAfter(response: ServerResponse): void {

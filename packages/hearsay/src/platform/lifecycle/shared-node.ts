@@ -6,16 +6,16 @@ import type { HearsayNode } from '../../plugins/plan-node.ts'
 import { createNode } from '../create-node.ts'
 import type { NodeOptions } from '../options.ts'
 
-interface Started {
-  readonly node: BaseNode
-  readonly value: unknown
-}
-
 /** The state of the process, which outlives every copy of the modules. */
 interface Slot {
-  start: () => Promise<Started>
-  /** The newest start. Each waits for the node of the previous one to leave. */
-  current?: Promise<Started>
+  create: () => Promise<BaseNode>
+  setup: (node: never) => unknown
+  /** The newest node. Each is created when the previous one has left, whether or not its setup has ended. */
+  node?: Promise<BaseNode>
+  /** The result of the newest setup. */
+  current?: Promise<unknown>
+  /** Passes the result of a newer setup to the callers of `current`. */
+  supersede?: (result: Promise<unknown>) => void
   hasFailed?: boolean
 }
 
@@ -42,33 +42,38 @@ export function sharedNode<T, const P extends readonly AnyPlugin[] = []>(
   setup: (node: HearsayNode<P>) => T | Promise<T>,
 ): () => Promise<T> {
   checkValue('setup', setup, 'function')
-  const start = async (): Promise<Started> => {
-    const node = await createNode(options)
-    try {
-      return { node, value: await setup(node) }
-    } catch (error) {
-      await node.leave({ timeoutMs: RELOAD_LEAVE_MS })
-      throw error
-    }
-  }
-  const slot = ((globalThis as Record<symbol, Slot | undefined>)[Symbol.for('hearsay.sharedNode')] ??= { start })
+  const code = { create: () => createNode(options), setup }
+  const slot: Slot = ((globalThis as Record<symbol, Slot | undefined>)[Symbol.for('hearsay.sharedNode')] ??= code)
   if (process.env['NODE_ENV'] !== 'production') {
-    slot.start = start
+    Object.assign(slot, code)
     if (slot.current !== undefined) restart(slot)
   }
   return async () => {
     if (slot.current === undefined || slot.hasFailed === true) restart(slot)
-    for (;;) {
-      const { current } = slot
-      await current?.catch(() => {})
-      if (current === slot.current) return (await current)?.value as T
-    }
+    return (await slot.current) as T
   }
 }
 
+/** The node does not belong to the request that first needs it. */
 function restart(slot: Slot): void {
-  const previous = slot.current?.then(({ node }) => node.leave({ timeoutMs: RELOAD_LEAVE_MS })).catch(() => {})
-  const current = Promise.resolve(previous).then(() => detached(() => slot.start())) // not part of the first request
-  Object.assign(slot, { current, hasFailed: false })
+  const leave = (node: BaseNode): Promise<unknown> => node.leave({ timeoutMs: RELOAD_LEAVE_MS })
+  const { create, setup, supersede } = slot
+  const previous = slot.node?.then(leave).catch(() => {})
+  const node = (slot.node = detached(() => Promise.resolve(previous).then(create)))
+  const setUp = async (): Promise<unknown> => {
+    const started = await node
+    try {
+      return await setup(started as never)
+    } catch (error) {
+      await leave(started)
+      throw error
+    }
+  }
+  const current = (slot.current = new Promise((resolve, reject) => {
+    slot.supersede = resolve
+    detached(setUp).then(resolve, reject)
+  }))
+  supersede?.(current)
+  slot.hasFailed = false
   current.catch(() => slot.current === current && (slot.hasFailed = true))
 }

@@ -37,6 +37,8 @@ const PM2_KILL_TIMEOUT_MS = 1600
 /** One Ctrl-C can arrive twice: from the terminal, and from a parent such as npm. */
 const DUPLICATE_SIGNAL_MS = 1000
 const JOIN_WAIT_MS = 2000
+/** A report can itself cause an uncaught exception, if the logger or standard error is broken. */
+const MAX_REPORTS = 100
 
 /** The shutdowns in progress. With several nodes in a process, the last one to finish exits. */
 let running = 0
@@ -57,6 +59,14 @@ let running = 0
  * handleShutdown(node, { server })
  */
 export function handleShutdown(node: ManagedNode, options: ShutdownOptions = {}): () => void {
+  return watchSignals(node, options).dispose
+}
+
+/** Implements {@link handleShutdown}. */
+export function watchSignals(
+  node: ManagedNode,
+  options: ShutdownOptions,
+): { servers: ServerDrain; dispose: () => void } {
   checkNode('handleShutdown()', node)
   const timeoutMs = checkShutdownOptions(options)
   const servers = new ServerDrain(options.server && [options.server].flat())
@@ -75,8 +85,8 @@ export function handleShutdown(node: ManagedNode, options: ShutdownOptions = {})
   }
   for (const signal of SIGNALS) process.on(signal, onSignal)
   // If the node has closed by itself, the servers still have to drain.
-  node.once('close', () => (lifecycleOf(node).isStopping || !servers.isListening) && dispose())
-  return dispose
+  node.once('close', () => lifecycleOf(node).isStopping && dispose())
+  return { servers, dispose }
 }
 
 /** Returns the timeout. */
@@ -114,8 +124,10 @@ async function shutDown(
   const startedAt = performance.now()
   const remainingMs = (step: keyof typeof DEADLINES): number =>
     Math.max(1, Math.ceil(startedAt + DEADLINES[step] * timeoutMs - performance.now()))
+  let reports = 0
   const fail = (problem: string, err?: unknown): void => {
     process.exitCode = 1
+    if (++reports > MAX_REPORTS) return
     if (!tryLog(logger, 'error', isError(err) ? { err } : {}, `shutdown: ${problem}`))
       process.stderr.write(`hearsay: shutdown: ${problem}${err === undefined ? '' : `: ${inspect(err)}`}\n`)
   }
@@ -142,7 +154,10 @@ async function shutDown(
   const closing = servers.close(drainEnd)
   void attempt('closing socket.io', 'servers', () => closeClients(node)) // it also waits for all other connections
   const unfinished = await closing
-  if (unfinished > 0) fail(`${plural(unfinished, 'request')} did not finish in time: raise timeoutMs`)
+  if (unfinished[0] !== undefined) {
+    const example = `${unfinished[0].method} ${unfinished[0].url?.replace(/\?.*/, '').slice(0, 200)}`
+    fail(`${plural(unfinished.length, 'request')} did not finish in time, such as ${example}: raise timeoutMs`)
+  }
   await Promise.all([run('beforeLeave', 'beforeLeave', beforeLeave), servers.destroy(drainEnd)])
 
   // A seed may have admitted the node already, and must be known to be notified of the leave.
