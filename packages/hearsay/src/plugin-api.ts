@@ -1,4 +1,4 @@
-/** What a plugin needs. The built-in plugins and `hearsay-extras` are written with it. It also loads in a browser. */
+/** The API for writing a plugin. The built-in plugins and `hearsay-extras` are written with it. It also loads in a browser. */
 
 // Plugins
 export type { ReadyCheck } from 'hearsay-common/io'

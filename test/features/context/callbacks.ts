@@ -103,7 +103,8 @@ export const CALLBACKS: Readonly<Record<string, (cluster: Cluster, recorder: Rec
     r.register('update', (record) => a.on('update', record))
     for (const node of [a, b]) {
       node.setTags({ role: 'web' })
-      await Promise.all([node.sendEvent('deploy'), node.query('load', '', { timeoutMs: 300 }).summary])
+      node.sendEvent('deploy')
+      await node.query('load', '', { timeoutMs: 300 }).summary
     }
   },
 
@@ -182,7 +183,8 @@ export const CALLBACKS: Readonly<Record<string, (cluster: Cluster, recorder: Rec
   async catalog({ a }, r) {
     r.register('change of the catalog', (record) => a.catalog.on('change', record))
     r.register('subscriber of the catalog', (record) => a.catalog.view.subscribe(record))
-    await a.catalog.register({ name: 'web' })
+    a.catalog.register({ name: 'web' })
+    await r.called('change of the catalog')
   },
 
   async extras({ a, b }, r) {
@@ -222,7 +224,7 @@ export const CALLBACKS: Readonly<Record<string, (cluster: Cluster, recorder: Rec
     await waitUntil('the servers know each other', async () => (await servers[1].sockets.adapter.serverCount()) === 2)
     r.register('acknowledgment', (record) => servers[1].serverSideEmit('hello', record))
     await r.called('serverSideEmit', 'acknowledgment')
-    await Promise.all(servers.map((server) => server.sockets.adapter.close()))
+    for (const server of servers) await server.sockets.adapter.close()
   },
 
   async 'payloads and members that come and go'({ a, ...cluster }, r) {

@@ -36,8 +36,7 @@ export function virtualWorld(seed: number, extras: readonly AnyPlugin[], strict 
     pace: 1,
     folder: '',
     errors,
-    createNode: (options) =>
-      net.createNode({ ...options, ...fixed, plugins: [...(options.plugins ?? []), ...extras] }) as never,
+    createNode: (options) => net.createNode({ ...options, ...fixed, plugins: [...(options.plugins ?? []), ...extras] }),
     crash: (node) => net.crash(node),
     drop: (transport, from, to) => net.drop(transport === 'datagram' ? 'udp' : 'tcp', [from], [to]),
     async advance(ms) {

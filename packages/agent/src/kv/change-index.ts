@@ -79,6 +79,6 @@ export class ChangeIndex {
 }
 
 /** Returns a string that is equal for equal ranges. */
-export function rangeId(range: StrongRange): string {
+function rangeId(range: StrongRange): string {
   return 'key' in range ? `=${range.key}` : `*${range.prefix}`
 }

@@ -32,7 +32,7 @@ export function bindCallbacks<Options extends object>(options: Options): Options
 }
 
 /**
- * An `EventEmitter` whose listeners run in the asynchronous context in which they were added, whoever emits. A subclass may
+ * An `EventEmitter` whose listeners run in the asynchronous context in which they were added. A subclass may
  * have a method `wrapListener(event, listener)`, whose result runs in that context in place of the listener.
  */
 export const ContextEmitter = class extends EventEmitter {

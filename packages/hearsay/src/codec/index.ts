@@ -2,7 +2,6 @@
 export { crc32, setCrc32 } from './frame/crc32.ts'
 export { padPkcs7, unpadPkcs7 } from './frame/pkcs7.ts'
 export { Addresses } from './memberlist/addresses.ts'
-export { ByteCounter, MsgpackWriter } from 'hearsay-common/msgpack'
 export { PacketCodec } from './packet-codec.ts'
 export {
   decodeKeyResponse,

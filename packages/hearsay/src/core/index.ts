@@ -1,4 +1,4 @@
-/** What a protocol needs: its environment, its wire format and the ports between layers. All of it is pure. */
+/** The API for writing a protocol: its environment, its wire format and the ports between layers. All of it is pure. */
 
 // Layers
 export type { Channel, Env, PeerId, TimerId } from './env.ts'

@@ -41,7 +41,7 @@ export interface Drain {
 /** The default of {@link LeaveOptions.timeoutMs}: a third of Kubernetes' default grace period. */
 export const DEFAULT_LEAVE_TIMEOUT_MS = 10_000
 
-/** What a graceful shutdown must know about a node, and about the parts of the application that are attached to it. */
+/** The shutdown state of a node, and of the parts of the application that are attached to it. */
 export interface Lifecycle {
   /** Whether a shutdown or a leave has begun. */
   isStopping: boolean

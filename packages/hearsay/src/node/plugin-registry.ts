@@ -134,7 +134,8 @@ export class PluginRegistry {
     }
     await Promise.all(this.#hooks.filter(({ phase }) => phase === 'drain').map(run))
     const closing = this.#closingHandles.settled()
-    if (closing !== undefined) await run({ plugin: 'handles', phase: 'drain', action: () => closing.then(() => {}) })
+    if (closing !== undefined)
+      await run({ plugin: 'handles', phase: 'drain', action: async () => void (await closing) })
   }
 
   /** A hook that fails or is too slow causes a warning. */

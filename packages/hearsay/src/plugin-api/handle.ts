@@ -25,7 +25,7 @@ export interface HandleEvents {
 }
 
 /**
- * What a node opens by name: a topic, a store, a ring and so on. All handles become ready, close and report problems in the
+ * An object that a node opens by name: a topic, a store, a ring and so on. All handles become ready, close and report problems in the
  * same way. Their listeners run in the asynchronous context in which they were added. A plugin extends this class to open handles of its own.
  *
  * @example

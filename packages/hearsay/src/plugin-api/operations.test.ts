@@ -19,7 +19,7 @@ function observe(name: keyof Operations, ...contexts: unknown[]): string[] {
   }
   const subscribers = Object.fromEntries(PHASES.map((phase) => [phase, record(phase)])) as never
   tracingChannel(name).subscribe(subscribers)
-  onTestFinished(() => void tracingChannel(name).unsubscribe(subscribers))
+  onTestFinished(() => tracingChannel(name).unsubscribe(subscribers))
   return phases
 }
 

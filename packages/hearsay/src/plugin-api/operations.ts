@@ -5,7 +5,7 @@ import type { BaseNode } from '../node/base-node.ts'
 /** The fields that every operation has. */
 interface BaseOperation {
   readonly node: BaseNode
-  /** What the sender has sent, if the operation is incoming. Otherwise, a subscriber to `start` sets what is to be sent. */
+  /** The sender's context, for an incoming operation. For an outgoing one, a subscriber to `start` sets the one to send. */
   traceContext?: TraceContext | undefined
   /**
    * A subscriber to `start` may set a function that runs the operation, for example with a span as the active one. It must
@@ -60,7 +60,7 @@ export class OperationChannel<Name extends keyof Operations> {
     this.#channel = globalThis.process?.getBuiltinModule?.('diagnostics_channel')?.tracingChannel(name)
   }
 
-  /** Check it first, so that an operation that nobody observes allocates nothing. */
+  /** Check it first, so that an operation without subscribers allocates nothing. */
   get hasSubscribers(): boolean {
     if (this.#channel === undefined) return false
     const { start, end, asyncStart, asyncEnd, error } = this.#channel
@@ -96,6 +96,6 @@ export class OperationChannel<Name extends keyof Operations> {
         end.publish(operation)
       }
     }
-    return start.runStores(operation, traced) as T
+    return start.runStores(operation, traced)
   }
 }

@@ -13,22 +13,24 @@ const member = {
 } as unknown as Member
 
 /** Returns the log lines for these events, as "level message {fields}". */
-function logged(...events: readonly NodeEvent[]): string[] {
+async function logged(...events: readonly NodeEvent[]): Promise<string[]> {
   const lines: string[] = []
   const at = (level: string) => (fields: object, message: string) =>
     void lines.push(`${level} ${message} ${JSON.stringify(fields)}`)
   const logger = { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
-  const onEvent = (listener: (event: NodeEvent) => void): void => events.forEach(listener)
+  const listeners: ((event: NodeEvent) => void)[] = []
+  const onEvent = (listener: (event: NodeEvent) => void): number => listeners.push(listener)
   let now = 0
-  const joined = Object.fromEntries([['then', (onJoined: () => void) => onJoined()]]) // a promise that resolves at once
-  eventLog(logger).setup({ host: { now: () => now++ }, joined, onEvent } as never)
+  eventLog(logger).setup({ host: { now: () => now++ }, joined: Promise.resolve(), onEvent } as never)
+  await Promise.resolve()
+  for (const event of events) listeners[0]?.(event)
   return lines
 }
 
 describe('the log of events', () => {
-  it('logs one line per member change, with the member’s name', () => {
+  it('logs one line per member change, with the member’s name', async () => {
     const types = ['join', 'leave', 'fail', 'update', 'refute', 'reap'] as const
-    const lines = logged(...types.map((type): NodeEvent => ({ type, at: 0, member })))
+    const lines = await logged(...types.map((type): NodeEvent => ({ type, at: 0, member })))
     const fields = '{"member":"web-1","address":"10.0.0.1:7946"}'
     expect(lines).toEqual([
       `info member joined ${fields}`,
@@ -40,8 +42,8 @@ describe('the log of events', () => {
     ])
   })
 
-  it('tells a restart from a change of tags', () => {
-    const [, ...lines] = logged(
+  it('tells a restart from a change of tags', async () => {
+    const [, ...lines] = await logged(
       { type: 'join', at: 0, member },
       { type: 'update', at: 0, member: { ...member, instance: 'b' } },
       { type: 'update', at: 0, member: { ...member, instance: 'b' } },
@@ -56,8 +58,8 @@ describe('the log of events', () => {
     ])
   })
 
-  it('warns about events that may need attention', () => {
-    const lines = logged(
+  it('warns about events that may need attention', async () => {
+    const lines = await logged(
       { type: 'suspect', at: 0, member, from: 'web-2' },
       { type: 'conflict', at: 0, member, claimant: '10.0.0.9:7946' },
       { type: 'selfRefute', at: 0, incarnation: 4 },
@@ -69,11 +71,11 @@ describe('the log of events', () => {
     ])
   })
 
-  it('warns about a partition, and logs its healing', () => {
+  it('warns about a partition, and logs its healing', async () => {
     const view = { members: 5, missing: ['web-2'], brokenLinks: [] }
     const progress = { phase: 'membership', done: 3, total: 5 } as const
     const report = { returned: ['web-2'], missingMs: 9000, phases: [{ ...progress, ms: 900 }], isComplete: true }
-    const lines = logged(
+    const lines = await logged(
       { type: 'partition', at: 0, view: { ...view, quorumStatus: 'minority' } },
       { type: 'partition', at: 0, view: { ...view, quorumStatus: 'majority' } },
       { type: 'linkBroken', at: 0, link: { from: 'web-1', to: 'web-2', isOneWay: true, isBroken: true } },
@@ -89,17 +91,17 @@ describe('the log of events', () => {
     ])
   })
 
-  it('rate-limits repeated events per member', () => {
+  it('rate-limits repeated events per member', async () => {
     const updates = Array.from({ length: 30 }, (): NodeEvent => ({ type: 'update', at: 0, member }))
     const other = { ...member, name: 'web-2' }
-    const lines = logged(...updates, { type: 'update', at: 0, member: other })
+    const lines = await logged(...updates, { type: 'update', at: 0, member: other })
     expect(lines.filter((line) => line.includes('web-1'))).toHaveLength(20)
     expect(lines.filter((line) => line.includes('web-2'))).toHaveLength(1)
   })
 
-  it('omits payloads, tags, and warnings that the node has already logged', () => {
+  it('omits payloads, tags, and warnings that the node has already logged', async () => {
     const payload = Buffer.from('secret')
-    const lines = logged(
+    const lines = await logged(
       { type: 'event', at: 0, event: { name: 'deploy', ltime: 3, coalesce: false, payload } },
       { type: 'transport', at: 0, member, transport: 'datagram', isUp: false },
       { type: 'health', at: 0, score: 1 },

@@ -166,7 +166,7 @@ export const FAMILIES: readonly MetricFamily[] = [
   gauge(
     'singleton_running',
     'Whether this node runs a singleton: 1 or 0.',
-    ({ stats }) => stats.singletons?.map(({ name: singleton, isRunning }) => [{ singleton }, Number(isRunning)]) ?? [],
+    ({ stats }) => stats.singletons?.map((one) => [{ singleton: one.name }, Number(one.isRunning)]) ?? [],
   ),
   counter(
     'cache_hits_total',

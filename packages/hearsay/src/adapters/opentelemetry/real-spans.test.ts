@@ -43,7 +43,7 @@ describe('the spans of a node', () => {
   it('leave out the key of a ring, also if a handler passes its error on', async () => {
     const { net, node, spans } = await traced()
     const limits = node.ring('limits', { handle: () => net.sleep(5000) })
-    node.handle('outer', async () => void (await limits.request('SECRET', 1, { timeoutMs: 1000 })))
+    node.handle('outer', async () => limits.request('SECRET', 1, { timeoutMs: 1000 }))
     await net.settle(Promise.allSettled([node.request('a', 'outer'), net.sleep(6000)]))
     expect(spans()).toHaveLength(4)
     expect(JSON.stringify(spans().map(({ status, attributes }) => [status, attributes]))).not.toContain('SECRET')

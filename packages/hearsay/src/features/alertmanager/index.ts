@@ -4,7 +4,6 @@ import { Alertmanager } from './alertmanager.ts'
 
 export type * from './alertmanager-api.ts'
 export type { Alertmanager } from './alertmanager.ts'
-export type { MatcherOperator, SilenceMatcher } from './protocol/codec/silence.ts'
 export { decodeTransportFrame, encodeTransportFrame, FRAME_HEADER_BYTES } from './protocol/codec/transport-frame.ts'
 
 /** What {@link alertmanager} adds to a node. */

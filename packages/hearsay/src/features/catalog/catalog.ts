@@ -309,7 +309,7 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
   }
 }
 
-/** What a program needs to manage a node's catalog, as the agent does. */
+/** The functions with which a program manages a node's catalog, as the agent does. */
 export interface CatalogHooks {
   /** Returns the entries that the node gossips, for a copy in a strong store. */
   ownEntries(): Readonly<Pick<OwnerState, 'version' | 'entries'>>

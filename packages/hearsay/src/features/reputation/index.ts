@@ -6,7 +6,6 @@ import { Reputation } from './reputation.ts'
 
 export { REPUTATION_DEFAULTS } from './protocol/options.ts'
 export type { ReputationOptions } from './protocol/options.ts'
-export type { QuarantineCause } from './protocol/protocol.ts'
 export type * from './api.ts'
 export type { Reputation } from './reputation.ts'
 

@@ -118,7 +118,7 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
       })
 
       const traced = (method: string, handler: RequestHandler<never, unknown>): typeof handler => {
-        if (typeof handler !== 'function' || String(method).startsWith(INTERNAL)) return handler
+        if (typeof handler !== 'function' || checkName('method', method).startsWith(INTERNAL)) return handler
         return (value, call: RequestContext) =>
           HANDLERS.hasSubscribers
             ? HANDLERS.trace({ node, method, from: call.from, traceContext: call.traceContext }, () =>

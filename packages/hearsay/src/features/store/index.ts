@@ -8,10 +8,8 @@ import { StoreRegistry } from './store-registry.ts'
 export type * from './backup-api.ts'
 export { ReplicatedStore } from './replicated-store.ts'
 export type * from './store-api.ts'
-export { STORE_DEFAULTS, type StoreOptions } from './protocol/replica/options.ts'
 export { MemoryStorage } from './protocol/replica/storage.ts'
 export { assertStoreFormat } from './store-identity.ts'
-export { validateAckOptions } from './validate-options.ts'
 
 /** The methods that {@link store} adds to a node. */
 export interface StoreApi {

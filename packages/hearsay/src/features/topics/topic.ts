@@ -173,10 +173,9 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
     if (options !== undefined) checkOptions(options, WAIT_RULES)
     const payload = encodeValue(this.#codec, value)
     this.assertOpen()
-    if (!PUBLISHES.hasSubscribers) return this.#publish(payload, options)
-    return PUBLISHES.trace({ node: this.#node, topic: this.name, bytes: payload.length }, async ({ traceContext }) =>
-      this.#publish(payload, options, packTraceContext(traceContext)),
-    )
+    if (PUBLISHES.hasSubscribers) return this.#publishTraced(payload, options)
+    if (options?.timeoutMs !== undefined) return this.#publishWithin(payload, options)
+    return this.#host.publish(this.name, payload, this.#mode, options?.signal, this)
   }
 
   /**
@@ -240,23 +239,30 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
     if (event === 'message' || event === 'gap') this.#subscribe()
   }
 
-  #publish(payload: Uint8Array, options?: PublishOptions, trace?: string): Promise<PublishResult> | PublishResult {
-    if (options?.timeoutMs === undefined)
-      return this.#host.publish(this.name, payload, this.#mode, options?.signal, this, trace)
-    return withWaitLimits(this.#host.clock, 'publish()', options, async (signal) =>
-      this.#host.publish(this.name, payload, this.#mode, signal, this, trace),
-    )
-  }
-
   /** @internal Traces the listeners. That of the broadcast topic is the node's own. */
   protected wrapListener(event: unknown, listener: MessageListener): MessageListener {
     if (event !== 'message' || this.name === '') return listener
-    return (message) => {
-      if (!MESSAGES.hasSubscribers) return listener.call(this, message)
-      const { topic, id, from, payload, traceContext } = message
-      const operation = { node: this.#node, topic, id, from, bytes: payload.length, traceContext }
-      return MESSAGES.trace(operation, () => listener.call(this, message))
-    }
+    return (message) => (MESSAGES.hasSubscribers ? this.#callTraced(listener, message) : listener.call(this, message))
+  }
+
+  // The next three are separate methods, because their closures would cost every message an allocation.
+
+  #callTraced(listener: MessageListener, message: TopicMessage<unknown>): unknown {
+    const { topic, id, from, payload, traceContext } = message
+    const operation = { node: this.#node, topic, id, from, bytes: payload.length, traceContext }
+    return MESSAGES.trace(operation, () => listener.call(this, message))
+  }
+
+  #publishTraced(payload: Uint8Array, options: PublishOptions = {}): Promise<PublishResult> {
+    return PUBLISHES.trace({ node: this.#node, topic: this.name, bytes: payload.length }, ({ traceContext }) =>
+      this.#publishWithin(payload, options, packTraceContext(traceContext)),
+    )
+  }
+
+  #publishWithin(payload: Uint8Array, options: PublishOptions, trace?: string): Promise<PublishResult> {
+    return withWaitLimits(this.#host.clock, 'publish()', options, async (signal) =>
+      this.#host.publish(this.name, payload, this.#mode, signal, this, trace),
+    )
   }
 
   #subscribe(): void {

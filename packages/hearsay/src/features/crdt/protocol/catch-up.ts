@@ -1,6 +1,6 @@
 import type { ValueProblem } from './events.ts'
 import type { ReplicaSurvey } from './replica-survey.ts'
-import { leastTried, type ValuePeer } from './value-peers.ts'
+import { type ValuePeer, withFewestTries } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
 
 /**
@@ -66,7 +66,7 @@ export class CatchUp {
     const sources = this.#remaining.filter(({ isSynced, problem }) => isSynced && problem === undefined)
     if (sources.every(({ tries }) => tries > 1)) this.#search.poll()
     if (sources.length > 0) {
-      if (!sources.some((peer) => value.isExchanging(peer))) value.pull(leastTried(sources))
+      if (!sources.some((peer) => value.isExchanging(peer))) value.pull(withFewestTries(sources))
       return false
     }
     if (!this.#search.isComplete) return false

@@ -1,6 +1,6 @@
 import type { HandoverFailure } from './events.ts'
 import type { ReplicaSurvey } from './replica-survey.ts'
-import { leastTried, type ValuePeer } from './value-peers.ts'
+import { type ValuePeer, withFewestTries } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
 import { WriterIdRelease } from './writer-id-release.ts'
 
@@ -124,7 +124,7 @@ export class Handover {
   #pushToOne(targets: readonly ValuePeer[]): false {
     const value = this.#value
     if (targets.every(({ tries }) => tries > 0)) this.#search.poll()
-    if (targets.length > 0 && !targets.some((peer) => value.isExchanging(peer))) value.push(leastTried(targets))
+    if (targets.length > 0 && !targets.some((peer) => value.isExchanging(peer))) value.push(withFewestTries(targets))
     return false
   }
 

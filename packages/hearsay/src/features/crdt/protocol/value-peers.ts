@@ -131,6 +131,6 @@ export class ValuePeers {
 }
 
 /** Returns the first of the peers with the fewest unfinished exchanges. The list must not be empty. */
-export function leastTried(peers: readonly ValuePeer[]): ValuePeer {
+export function withFewestTries(peers: readonly ValuePeer[]): ValuePeer {
   return peers.reduce((best, peer) => (peer.tries < best.tries ? peer : best))
 }

@@ -22,9 +22,6 @@ const OPTIONS: OptionTable<AdaptiveThresholdOptions> = {
   step: [0.5, numbers(1e-6, 1000)],
 }
 
-/** The default options of {@link AdaptiveThreshold}. */
-export const ADAPTIVE_THRESHOLD_DEFAULTS: AdaptiveThresholdOptions = resolveOptions('AdaptiveThreshold', {}, OPTIONS)
-
 /** A confirmed failure lowers the threshold by this fraction of a step, so that false alarms dominate. */
 const FAILURE_STEPS = 0.25
 

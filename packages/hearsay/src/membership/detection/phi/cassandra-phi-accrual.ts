@@ -34,9 +34,6 @@ const OPTIONS: OptionTable<CassandraPhiOptions> = {
   maxLocalPauseMs: [5000, numbers(0)],
 }
 
-/** The default options of {@link CassandraPhiAccrual}, as in Cassandra. */
-export const CASSANDRA_PHI_DEFAULTS: CassandraPhiOptions = resolveOptions('CassandraPhiAccrual', {}, OPTIONS)
-
 /** Not in Cassandra. Avoids division by zero when all heartbeats arrive at the same instant. */
 const MIN_MEAN_MS = 1e-3
 
