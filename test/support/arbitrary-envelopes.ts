@@ -288,6 +288,11 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     ...{ publisher: uint, topic, isBestEffort: flag, hops: uint, ageMs: uint, forward: few(peer) },
     ...{ first: uint, count: uint, after: fc.constant([]), payloads: bytes, sentAt: uint, signature: bytes },
   }),
+  of(TOPIC_PROTOCOL, TOPIC_TAGS.tracedData, {
+    ...{ publisher: uint, topic, isBestEffort: flag, hops: uint, ageMs: uint, forward: few(peer) },
+    ...{ first: uint, count: uint, after: fc.constant([]), payloads: bytes },
+    traces: few(fc.record({ sequence: uint, context: topic })),
+  }),
   of(TOPIC_PROTOCOL, TOPIC_TAGS.ack, {
     publisher: uint,
     streams: few(fc.record({ topic, sequence: uint, received: uint })),

@@ -194,7 +194,7 @@ export function checkNoOptions(plugin: string, given: readonly unknown[], target
 function describeUnknown(owner: string, name: string, known: readonly string[]): string {
   const suggestion =
     known.find((option) => option === SYNONYMS[name]) ??
-    nearest(name, known, Math.max(2, name.length >> 1)) ??
+    nearest(name, known, Math.max(2, Math.ceil(name.length / 2))) ??
     known.find((option) => option.startsWith(name))
   const kind = owner === '' ? 'option' : `${owner} option`
   const hint = suggestion === undefined ? '.' : `; did you mean "${suggestion}"?`

@@ -1,13 +1,30 @@
+import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { BentoCache, bentostore } from 'bentocache'
+import { memoryDriver } from 'bentocache/drivers/memory'
 import { Server } from 'socket.io'
-import { endpointState, gossipsub, relay, rumor } from '../../../packages/extras/src/index.ts'
+import { endpointState, gossipsub, mailbox, relay, rumor } from '../../../packages/extras/src/index.ts'
+import { withHearsayBus } from '../../../packages/hearsay/src/adapters/bentocache/index.ts'
 import { HearsayPubSub } from '../../../packages/hearsay/src/adapters/graphql-subscriptions/index.ts'
+import { grpcResolver } from '../../../packages/hearsay/src/adapters/grpc/index.ts'
 import { createAdapter } from '../../../packages/hearsay/src/adapters/socket-io/index.ts'
-import { GCounter, type HearsayNode } from '../../../packages/hearsay/src/index.ts'
-import { cache, catalog, crdt, payloads, ring, singleton, store } from '../../../packages/hearsay/src/plugins/index.ts'
+import { YjsDocument } from '../../../packages/hearsay/src/adapters/yjs/index.ts'
+import { createNode, GCounter, type HearsayNode } from '../../../packages/hearsay/src/index.ts'
+import { forwardToOwner } from '../../../packages/hearsay/src/platform/http/index.ts'
+import {
+  cache,
+  catalog,
+  crdt,
+  federation,
+  payloads,
+  ring,
+  singleton,
+  store,
+} from '../../../packages/hearsay/src/plugins/index.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 
 /** Records the context in which callbacks run. */
@@ -43,6 +60,7 @@ type Plugins = readonly ReturnType<
   | typeof rumor
   | typeof relay
   | typeof gossipsub
+  | typeof mailbox
 >[]
 
 /** Returns every plugin that has callbacks. */
@@ -51,7 +69,7 @@ export function pluginsOf(recorder: Recorder): Plugins {
     <T>(record: () => void, value: T) =>
     (): T => (record(), value)
   return [
-    ...[store(), crdt(), payloads(), ring(), singleton(), cache(), catalog(), endpointState()],
+    ...[store(), crdt(), payloads(), ring(), singleton(), cache(), catalog(), endpointState(), mailbox()],
     recorder.register('options of rumor', (record) =>
       rumor({ weight: returning(record, 1), forward: returning(record, true) }),
     ),
@@ -225,6 +243,102 @@ export const CALLBACKS: Readonly<Record<string, (cluster: Cluster, recorder: Rec
     r.register('acknowledgment', (record) => servers[1].serverSideEmit('hello', record))
     await r.called('serverSideEmit', 'acknowledgment')
     for (const server of servers) await server.sockets.adapter.close()
+  },
+
+  async 'conflicts in a ring'({ a, b }, r) {
+    const open = (node: Node, weight: number) =>
+      r.register('merge', (record) =>
+        node.ring('stock', { weight, state: new Map([['key', weight]]), merge: (own) => (record(), own) }),
+      )
+    await Promise.all([open(a, 1).ready(), open(b, 0).ready()])
+    await r.called('merge')
+  },
+
+  async restores({ a }, r) {
+    const chunks: Uint8Array[] = []
+    const source = await a.store('source')
+    await Promise.all([source.set('key', '1'), source.ready()])
+    await r.register('writer of a backup', (record) => source.backup((chunk) => (record(), chunks.push(chunk.slice()))))
+    await source.delete('key')
+    await r.register('restore', (record) =>
+      source.restore(() => (record(), chunks), { onProgress: record, onChange: record }),
+    )
+  },
+
+  async mailboxes({ a, b }, r) {
+    const [inbox, outbox] = await Promise.all([a.mailbox('chat'), b.mailbox('chat')])
+    const received = r.register('mailbox', (record) => inbox.receive('bob').next().then(record))
+    await Promise.all([outbox.send('bob', 'hello'), received])
+  },
+
+  async 'forwarded HTTP'({ a }, r) {
+    const pages = a.ring('pages')
+    const [key, next] = [r.spy('key of a request', 'its request'), r.spy('next', 'its request')]
+    const onError = r.spy('onError', 'its request')
+    const forward = forwardToOwner(pages, { key: ({ url }) => (key(), url === '/' ? url : 'x'.repeat(2000)), onError })
+    const server = createServer((request, response) =>
+      r.within('its request', () => forward(request, response, () => (next(), response.end()))),
+    )
+    await Promise.all([once(server.listen(0, '127.0.0.1'), 'listening'), pages.ready()])
+    for (const path of ['/', '/invalid'])
+      await (await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`)).text()
+    server.close().closeAllConnections()
+  },
+
+  async yjs({ a, b }, r) {
+    const [observed, ...editors] = [a, a, b].map((node) => node.crdt('notes', YjsDocument).value.doc.getText())
+    observed?.observe(r.spy('observer of Yjs', undefined))
+    for (const text of editors) text.insert(0, 'x')
+    await waitUntil('both edits have arrived', () => observed?.length === 2)
+  },
+
+  async bentocache({ a, b }, r) {
+    const [reader, writer] = [a, b].map((node) => {
+      const main = withHearsayBus(node, bentostore().useL1Layer(memoryDriver()))
+      return new BentoCache({ default: 'main', stores: { main } })
+    })
+    reader?.on('bus:message:received', r.spy('bus of bentocache', undefined))
+    await reader?.get({ key: 'k' }) // it connects on first use
+    await writer?.delete({ key: 'k' })
+    await r.called('bus of bentocache')
+    for (const one of [reader, writer]) await one?.disconnectAll()
+  },
+
+  async 'federation, partitions and gRPC'(_, r) {
+    const bind = '127.0.0.1:0'
+    const onAddresses = r.spy('listener of grpc-js', undefined)
+    const resolvers: (new (...args: unknown[]) => { updateResolution(): void })[] = []
+    const experimental = { registerResolver: (_scheme: string, resolver: never) => void resolvers.push(resolver) }
+    const grpc = { Metadata: Object, status: { UNAVAILABLE: 14 }, experimental }
+    const gateway = async (datacenter: string, seeds: string[]) => {
+      const wan = await createNode({ name: `gateway.${datacenter}`, bind, join: seeds })
+      const plugins = [
+        catalog({ datacenter }),
+        federation({ wan }),
+        grpcResolver(grpc),
+        grpcResolver(grpc, { scheme: 'c', source: 'catalog' }),
+      ] as const
+      const node = await r.register('policy', (record) =>
+        createNode({ bind, plugins, partition: { expected: 1, policy: () => (record(), true) } }),
+      )
+      return { wan, node }
+    }
+    const london = await gateway('london', [])
+    const paris = await gateway('paris', [london.wan.address])
+    try {
+      for (const Resolver of resolvers) new Resolver({ path: 'orders' }, onAddresses, {}).updateResolution()
+      r.register('handler of a federation', (record) => london.node.federation.handle('work', record))
+      for (const { node } of [london, paris])
+        await waitUntil('london answers', () =>
+          node.federation.request('london', 'work').then(
+            () => node.partition?.mayWrite === true,
+            () => false,
+          ),
+        )
+      await r.called('listener of grpc-js', 'policy')
+    } finally {
+      await Promise.all([london, paris].flatMap(({ node, wan }) => [node.close(), wan.close()]))
+    }
   },
 
   async 'payloads and members that come and go'({ a, ...cluster }, r) {

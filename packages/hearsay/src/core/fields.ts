@@ -147,14 +147,6 @@ export function optional<T>(item: Field<T>): Field<T | undefined> {
   }
 }
 
-/** An optional last field of a message, which takes no bytes if it is absent. A later version can add one. */
-export function trailing<T>(item: Field<T>): Field<T | undefined> {
-  return {
-    write: (sink, value, addresses) => value === undefined || item.write(sink, value, addresses),
-    read: (reader, addresses) => (reader.isAtEnd ? undefined : item.read(reader, addresses)),
-  }
-}
-
 /**
  * A record, encoded as its fields in order without names. Fields that decode as `undefined` are omitted from the
  * result.

@@ -1,5 +1,5 @@
-import { EventEmitter } from 'events'
 import { HearsayError } from 'hearsay-common'
+import { ContextEmitter } from 'hearsay-common/io'
 import { clock, endpointState, gossipsub, mailbox, relay, rumor } from 'hearsay-extras'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { Handle } from '../plugin-api/handle.ts'
@@ -639,7 +639,7 @@ async function call(handle: object, method: string, args: readonly unknown[]): P
 }
 
 function methodsOf(handle: object | null): string[] {
-  if (handle === null || handle === Object.prototype || handle === EventEmitter.prototype) return []
+  if (handle === null || handle === Object.prototype || handle === ContextEmitter.prototype) return []
   if (handle === Handle.prototype) return [] // test/features/handles.test.ts covers these
   const own = Object.entries(Object.getOwnPropertyDescriptors(handle)).filter(
     ([, { value }]) => typeof value === 'function',

@@ -1,4 +1,5 @@
 import { errorMessage, HearsayError } from 'hearsay-common'
+import { detached } from 'hearsay-common/io'
 import type { CacheApi } from '../../features/cache/index.ts'
 import type { TopicsApi, Topic } from '../../features/topics/index.ts'
 import type { BaseNode } from '../../node/base-node.ts'
@@ -77,12 +78,16 @@ export class BusDriver {
 
   /** Throws synchronously, because bentocache does not await the result. */
   subscribe(channel: string, handler: (message: BusMessage) => unknown): Promise<void> {
+    detached(() => this.#listen(channel, handler)) // bentocache subscribes during its first request
+    return Promise.resolve()
+  }
+
+  #listen(channel: string, handler: (message: BusMessage) => unknown): void {
     const topic = this.#node.topic(channel, { codec: CODEC, signal: this.#disconnected.signal })
     topic.on('message', ({ value: [sender, message] }) => void (sender === this.#id || handler(message)))
     topic.on('gap', () => void this.#local.clear())
     this.#topics.set(channel, topic)
     void this.#watchMembers()
-    return Promise.resolve()
   }
 
   async unsubscribe(channel: string): Promise<void> {

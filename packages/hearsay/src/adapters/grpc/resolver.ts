@@ -1,4 +1,5 @@
 import type { HostPort } from 'hearsay-common'
+import { detached } from 'hearsay-common/io'
 import type { AddressSource, ServiceTarget } from './address-source.ts'
 
 /** The parts of `@grpc/grpc-js` that the resolver uses. */
@@ -64,8 +65,11 @@ class Resolver {
    * again at once, in a busy loop. The error must be repeated, because version 1.13 forgets it.
    */
   updateResolution(): void {
-    this.#unwatch ??= this.#source.watch(this.#target, (addresses) => this.#report(addresses))
-    if (this.#reported === '') void Promise.resolve().then(() => this.#reportIfEmpty())
+    // grpc-js opens connections when it gets addresses, and they must not belong to the call that came first
+    detached(() => {
+      this.#unwatch ??= this.#source.watch(this.#target, (addresses) => this.#report(addresses))
+      if (this.#reported === '') void Promise.resolve().then(() => this.#reportIfEmpty())
+    })
   }
 
   /** Also called when the channel becomes idle. It then forgets its addresses, and uses this resolver again later. */

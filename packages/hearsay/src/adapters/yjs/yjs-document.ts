@@ -1,5 +1,5 @@
 import { errorMessage, HearsayError } from 'hearsay-common'
-import { safely } from 'hearsay-common/io'
+import { detached, safely } from 'hearsay-common/io'
 import * as Y from 'yjs'
 import type { ReplicaContext } from '../../features/crdt/index.ts'
 import { YjsState } from './yjs-state.ts'
@@ -91,7 +91,7 @@ function follow(shared: Y.Doc, follower: WeakRef<Y.Doc>): () => void {
   const onUpdate = (update: Uint8Array): void => {
     const doc = follower.deref()
     if (doc === undefined) shared.off('update', onUpdate)
-    else safely(() => Y.applyUpdate(doc, update, REMOTE_ORIGIN))
+    else detached(() => safely(() => Y.applyUpdate(doc, update, REMOTE_ORIGIN)))
   }
   shared.on('update', onUpdate)
   return () => shared.off('update', onUpdate)

@@ -5,7 +5,16 @@ import type { ProtocolStatus } from '../../node/api.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import { RemoteError, type RequestOptions } from './api.ts'
 import type { Outbox } from './outbox.ts'
-import { isLarge, REFUSALS, RPC_PROTOCOL, RPC_TAGS, type RpcEvent, type RpcLayer, type RpcMessage } from './protocol.ts'
+import {
+  isLarge,
+  REFUSALS,
+  RPC_PROTOCOL,
+  RPC_TAGS,
+  type RpcEvent,
+  type RpcLayer,
+  type RpcMessage,
+  type RpcRequest,
+} from './protocol.ts'
 
 const DEFAULT_TIMEOUT_MS = 30_000
 /** The longest timeout, about 24 days, and the largest request id. */
@@ -15,7 +24,7 @@ const MAX_INT = 0x7fffffff
 interface PendingRequest {
   readonly member: string
   readonly peer: PeerId
-  readonly message: Extract<RpcMessage, { readonly tag: typeof RPC_TAGS.request }>
+  readonly message: RpcRequest
   readonly timeoutMs: number
   readonly timer: TimerId
   readonly signal: AbortSignal | undefined
@@ -60,7 +69,10 @@ export class RpcClient {
     const peer = this.#peerOf(member)
     const id = (this.#lastId = (this.#lastId % MAX_INT) + 1)
     const trace = traceContext && this.#mounted.peers.versionOf(peer) !== 1 ? packTraceContext(traceContext) : undefined
-    const message = { tag: RPC_TAGS.request, id, method, payload, trace }
+    const message: RpcRequest =
+      trace === undefined
+        ? { tag: RPC_TAGS.request, id, method, payload }
+        : { tag: RPC_TAGS.tracedRequest, id, method, payload, trace }
     this.requests++
     return new Promise((resolve, reject) => {
       const onAbort = (): void => this.#cancel(id, aborted(signal))

@@ -10,7 +10,7 @@ import type { HandlerOptions, RequestContext, RequestHandler, RequestOptions, Rp
 import { type CallCodec, openHandler, resolveCallCodec } from './call-codec.ts'
 import { RpcClient } from './client.ts'
 import { Outbox } from './outbox.ts'
-import { RPC_PROTOCOL, RPC_TAGS, RpcLayer } from './protocol.ts'
+import { isRequest, RPC_PROTOCOL, RPC_TAGS, RpcLayer } from './protocol.ts'
 import { RecentResponses } from './recent-responses.ts'
 import { checkedPayload, RpcServer } from './server.ts'
 
@@ -82,7 +82,7 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
       }
 
       mounted.on('received', ({ from, message }) => {
-        if (message.tag === RPC_TAGS.request) {
+        if (isRequest(message)) {
           server.onRequest(from, membership.nameOf(from) ?? '', message)
           // A member's last requests can be read after it has gone. Their responses could reach its successor.
           if (from !== membership.self && !mounted.peers.includes(from)) onLost(from, MEMBER_GONE)
@@ -92,7 +92,7 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
         else client.onResponse(from, message)
       })
       mounted.on('unsent', ({ message, reason }) => {
-        if (message.tag === RPC_TAGS.request) client.onUnsent(message.id, reason)
+        if (isRequest(message)) client.onUnsent(message.id, reason)
       })
       mounted.on('timeout', ({ id }) => client.onTimeout(id))
       mounted.on('connection-lost', ({ peer }) => onLost(peer, 'the connection broke'))

@@ -1,6 +1,6 @@
 import type { Env, PeerId, TimerId } from '../../core/env.ts'
 import type { RuntimeEvent } from '../../core/event.ts'
-import { BYTES, FLAG, record, TEXT, trailing, UINT } from '../../core/fields.ts'
+import { BYTES, FLAG, record, TEXT, UINT } from '../../core/fields.ts'
 import type { Layer } from '../../core/layer.ts'
 import type { Protocol } from '../../core/protocol.ts'
 import { PACKED_TRACE_CONTEXT } from '../../core/trace-context.ts'
@@ -11,18 +11,27 @@ export const MAX_PAYLOAD_BYTES: number = 16 * 1024 * 1024
 const LARGE_PAYLOAD_BYTES = 65_536
 
 /** The tags of the rpc messages. */
-export const RPC_TAGS = { request: 0, response: 1, failure: 2, cancel: 3, flush: 4, flushed: 5 } as const
+export const RPC_TAGS = {
+  request: 0,
+  response: 1,
+  failure: 2,
+  cancel: 3,
+  flush: 4,
+  flushed: 5,
+  tracedRequest: 6,
+} as const
 
 /** The reasons for which a member declines to run a request. */
 export const REFUSALS = ['ERR_NO_HANDLER', 'ERR_BUSY', 'ERR_UNAVAILABLE'] as const
 
 /** An rpc message. The caller picks the `id`, which is unique among its pending requests. */
 export type RpcMessage = { readonly id: number } & (
+  | { readonly tag: typeof RPC_TAGS.request; readonly method: string; payload: Uint8Array }
   | {
-      readonly tag: typeof RPC_TAGS.request
+      readonly tag: typeof RPC_TAGS.tracedRequest
       readonly method: string
       payload: Uint8Array
-      readonly trace?: string | undefined
+      readonly trace: string
     }
   | { readonly tag: typeof RPC_TAGS.response; payload: Uint8Array }
   | {
@@ -38,6 +47,14 @@ export type RpcMessage = { readonly id: number } & (
   | { readonly tag: typeof RPC_TAGS.flush; readonly isLarge: boolean }
   | { readonly tag: typeof RPC_TAGS.flushed }
 )
+
+/** A request, with or without a trace context. */
+export type RpcRequest = Extract<RpcMessage, { readonly method: string }>
+
+/** Returns whether a message is a request. */
+export function isRequest(message: RpcMessage): message is RpcRequest {
+  return message.tag === RPC_TAGS.request || message.tag === RPC_TAGS.tracedRequest
+}
 
 /** The events of the {@link RpcLayer}. */
 export type RpcEvent =
@@ -55,11 +72,12 @@ export function isLarge(message: RpcMessage): boolean {
 export const RPC_PROTOCOL: Protocol<RpcMessage, RpcEvent> = {
   name: 'rpc',
   id: 14,
-  version: 2, // adds `trace`
+  version: 2, // adds `tracedRequest`
   minVersion: 1,
   tags: RPC_TAGS,
   codecs: {
-    [RPC_TAGS.request]: record({ id: UINT, method: TEXT, payload: BYTES, trace: trailing(PACKED_TRACE_CONTEXT) }),
+    [RPC_TAGS.request]: record({ id: UINT, method: TEXT, payload: BYTES }),
+    [RPC_TAGS.tracedRequest]: record({ id: UINT, method: TEXT, payload: BYTES, trace: PACKED_TRACE_CONTEXT }),
     [RPC_TAGS.response]: record({ id: UINT, payload: BYTES }),
     [RPC_TAGS.failure]: record({ id: UINT, code: TEXT, message: TEXT, isFromHandler: FLAG }),
     [RPC_TAGS.cancel]: record({ id: UINT, isLarge: FLAG }),

@@ -3,7 +3,7 @@ import type { PeerId } from '../../core/env.ts'
 import { type TraceContext, unpackTraceContext } from '../../core/trace-context.ts'
 import type { RequestContext, RequestHandler } from './api.ts'
 import type { Outbox } from './outbox.ts'
-import { MAX_PAYLOAD_BYTES, type REFUSALS, RPC_TAGS, type RpcMessage } from './protocol.ts'
+import { MAX_PAYLOAD_BYTES, type REFUSALS, RPC_TAGS, type RpcMessage, type RpcRequest } from './protocol.ts'
 
 /** The limits on the requests that one member may have running on this node. Further requests fail with `ERR_BUSY`. */
 const MAX_RUNNING = 10_000
@@ -12,7 +12,6 @@ const MAX_RUNNING_BYTES = 16 * MAX_PAYLOAD_BYTES
 const MAX_ERROR_LENGTH = 4096
 
 type BytesHandler = RequestHandler<Uint8Array, Uint8Array>
-type Request = Extract<RpcMessage, { readonly tag: typeof RPC_TAGS.request }>
 
 /** A request whose handler has not finished. */
 class RunningRequest implements RequestContext {
@@ -23,11 +22,11 @@ class RunningRequest implements RequestContext {
   /** Created on demand, because most handlers never read the signal. */
   #controller: AbortController | undefined
 
-  constructor(from: string, { method, payload, trace }: Request) {
+  constructor(from: string, request: RpcRequest) {
     this.from = from
-    this.method = method
-    this.bytes = payload.length
-    this.traceContext = unpackTraceContext(trace)
+    this.method = request.method
+    this.bytes = request.payload.length
+    this.traceContext = request.tag === RPC_TAGS.tracedRequest ? unpackTraceContext(request.trace) : undefined
   }
 
   get signal(): AbortSignal {
@@ -90,7 +89,7 @@ export class RpcServer {
     return () => void this.#handlers.delete(method)
   }
 
-  onRequest(peer: PeerId, from: string, request: Request): void {
+  onRequest(peer: PeerId, from: string, request: RpcRequest): void {
     const { id, method, payload } = request
     if (this.#outbox.waitingResponseBytes(peer) > 2 * MAX_RUNNING_BYTES) return this.#onOverload() // even refusals pile up
     if (this.#isLeaving) return this.#refuse(peer, id, 'ERR_UNAVAILABLE', 'is leaving the cluster')
@@ -137,7 +136,7 @@ export class RpcServer {
     for (const peer of [...this.#callers.keys()]) this.onLost(peer, 'the node was closed')
   }
 
-  async #run(peer: PeerId, { id, payload }: Request, handler: BytesHandler, running: RunningRequest): Promise<void> {
+  async #run(peer: PeerId, { id, payload }: RpcRequest, handler: BytesHandler, running: RunningRequest): Promise<void> {
     let response: RpcMessage
     try {
       response = { tag: RPC_TAGS.response, id, payload: checkedPayload(await handler(payload, running), 'response') }

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { badOption, checkOptions, HearsayError, type HearsayErrorCode, integers, TIMEOUT } from 'hearsay-common'
+import { detached } from 'hearsay-common/io'
 import { packTraceContext, unpackTraceContext } from '../../core/trace-context.ts'
 import type { KeyHold, OpenRing } from '../../features/ring/index.ts'
 import type { Member } from '../../node/api.ts'
@@ -130,7 +131,7 @@ async function route(key: string, exchange: Exchange): Promise<KeyHold | Incomin
   const remainingMs = (): number => Math.max(1, Math.ceil(deadline - performance.now()))
   const controller = new AbortController()
   const { signal } = controller
-  const timer = setTimeout(() => controller.abort(), timeoutMs)
+  const timer = detached(() => setTimeout(() => controller.abort(), timeoutMs))
   response.once('close', () => response.writableFinished || controller.abort())
   let refusal: HearsayError | undefined
   try {

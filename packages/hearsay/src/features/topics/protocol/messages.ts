@@ -10,6 +10,7 @@ export const TOPIC_TAGS = {
   request: 5,
   departures: 6,
   relay: 7,
+  tracedData: 8,
 } as const
 
 /** The largest payload, in bytes. */
@@ -184,6 +185,17 @@ export interface Departures {
 /** The messages between two nodes. */
 export type DirectMessage = Hello | Subscriptions | Data | Ack | Status | Request | Departures
 
+/** The form in which {@link Data} is sent with its trace contexts. Otherwise, they are left out. */
+export interface TracedData extends Omit<Data, 'tag'> {
+  readonly tag: typeof TOPIC_TAGS.tracedData
+  readonly traces: readonly MessageTrace[]
+}
+
+/** Returns a received message in the form that the layer handles. */
+export function directOf(message: DirectMessage | TracedData): DirectMessage {
+  return message.tag === TOPIC_TAGS.tracedData ? { ...message, tag: TOPIC_TAGS.data } : message
+}
+
 /** A message that travels through a third member. */
 export interface Relay {
   readonly tag: typeof TOPIC_TAGS.relay
@@ -192,8 +204,8 @@ export interface Relay {
   readonly isSecondHop: boolean
   /** How long the destination should respond through the same member. */
   readonly routeMs: number
-  readonly message: DirectMessage
+  readonly message: DirectMessage | TracedData
 }
 
 /** The messages of the topic protocol. */
-export type TopicProtocolMessage = DirectMessage | Relay
+export type TopicProtocolMessage = DirectMessage | TracedData | Relay

@@ -9,7 +9,6 @@ import {
   record,
   repeatedText,
   TEXT,
-  trailing,
   UINT,
 } from '../../../core/fields.ts'
 import type { Codecs, Protocol } from '../../../core/protocol.ts'
@@ -29,6 +28,7 @@ import {
   MAX_TOPIC_BYTES,
   TOPIC_TAGS,
   type TopicProtocolMessage,
+  type TracedData,
 } from './messages.ts'
 
 const MAX_NAME_BYTES = 512
@@ -44,7 +44,22 @@ const KIND: Field<Departures['kind']> = {
   read: (reader) => KINDS[reader.byte()] ?? invalid('unknown kind of departures'),
 }
 
-const DIRECT_CODECS: Codecs<DirectMessage> = {
+const DATA_FIELDS = {
+  publisher: UINT,
+  topic: TOPIC,
+  isBestEffort: FLAG,
+  hops: UINT,
+  ageMs: UINT,
+  forward: list(PEER, MAX_FORWARD),
+  first: UINT,
+  count: UINT,
+  after: list(record({ publisher: UINT, sequence: UINT, receivedAt: optional(UINT) }), MAX_DEPENDENCIES),
+  payloads: BYTES,
+  sentAt: optional(UINT),
+  signature: optional(BYTES),
+}
+
+const DIRECT_CODECS: Codecs<DirectMessage | TracedData> = {
   [TOPIC_TAGS.hello]: record({
     publisher: UINT,
     version: UINT,
@@ -63,20 +78,10 @@ const DIRECT_CODECS: Codecs<DirectMessage> = {
     added: TOPICS,
     removed: TOPICS,
   }),
-  [TOPIC_TAGS.data]: record({
-    publisher: UINT,
-    topic: TOPIC,
-    isBestEffort: FLAG,
-    hops: UINT,
-    ageMs: UINT,
-    forward: list(PEER, MAX_FORWARD),
-    first: UINT,
-    count: UINT,
-    after: list(record({ publisher: UINT, sequence: UINT, receivedAt: optional(UINT) }), MAX_DEPENDENCIES),
-    payloads: BYTES,
-    sentAt: optional(UINT),
-    signature: optional(BYTES),
-    traces: trailing(list(record({ sequence: UINT, context: PACKED_TRACE_CONTEXT }), BATCH_MESSAGES)),
+  [TOPIC_TAGS.data]: record(DATA_FIELDS),
+  [TOPIC_TAGS.tracedData]: record({
+    ...DATA_FIELDS,
+    traces: list(record({ sequence: UINT, context: PACKED_TRACE_CONTEXT }), BATCH_MESSAGES),
   }),
   [TOPIC_TAGS.ack]: record({
     publisher: UINT,
@@ -119,7 +124,7 @@ const DIRECT_CODECS: Codecs<DirectMessage> = {
 }
 
 /** Any message but a relayed one, preceded by its tag. */
-const DIRECT: Field<DirectMessage> = {
+const DIRECT: Field<DirectMessage | TracedData> = {
   write(sink, message, addresses) {
     sink.byte(message.tag)
     codecOf(message.tag).write(sink, message, addresses)
@@ -134,7 +139,7 @@ const DIRECT: Field<DirectMessage> = {
 export const TOPIC_PROTOCOL: Protocol<TopicProtocolMessage, TopicEvent> = {
   name: 'topics',
   id: 15,
-  version: 2, // adds `traces`
+  version: 2, // adds `tracedData`
   minVersion: 1,
   tags: TOPIC_TAGS,
   codecs: {
@@ -156,7 +161,9 @@ export function hashTopic(topic: string): number {
 /** A status shares its topic's queue, so it cannot overtake the batches that it describes. */
 function queuedTopicOf(message: TopicProtocolMessage): string | undefined {
   const direct = message.tag === TOPIC_TAGS.relay ? message.message : message
-  return direct.tag === TOPIC_TAGS.data || direct.tag === TOPIC_TAGS.status ? direct.topic : undefined
+  return direct.tag === TOPIC_TAGS.data || direct.tag === TOPIC_TAGS.tracedData || direct.tag === TOPIC_TAGS.status
+    ? direct.topic
+    : undefined
 }
 
 function codecOf(tag: number): Field<object> {

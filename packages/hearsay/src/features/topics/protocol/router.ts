@@ -4,9 +4,11 @@ import {
   type Batch,
   type Data,
   type DirectMessage,
+  directOf,
   type Relay,
   TOPIC_TAGS,
   type TopicProtocolMessage,
+  type TracedData,
 } from './messages.ts'
 
 /** The most subscribers to which one node sends a batch. The others get it from these. */
@@ -86,7 +88,7 @@ export class Router {
 
   /** Passes a relayed message on, or returns its source if it is for this node. */
   onRelay(from: PeerId, relay: Relay): PeerId | undefined {
-    const { peer, message } = relay
+    const [{ peer }, message] = [relay, directOf(relay.message)]
     if (!this.#hasDetours || !this.#peers.includes(peer)) return undefined
     if (!relay.isSecondHop) {
       if (message.tag === TOPIC_TAGS.data) this.#counters.sent += message.count
@@ -115,9 +117,10 @@ export class Router {
     this.#env.send(via, relay, 'connection')
   }
 
-  #readableBy(peer: PeerId, message: DirectMessage): DirectMessage {
-    const isTraced = message.tag === TOPIC_TAGS.data && message.traces !== undefined
-    return isTraced && this.#peers.versionOf?.(peer) === 1 ? { ...message, traces: undefined } : message
+  #readableBy(peer: PeerId, message: DirectMessage): DirectMessage | TracedData {
+    if (message.tag !== TOPIC_TAGS.data || message.traces === undefined || this.#peers.versionOf?.(peer) === 1)
+      return message
+    return { ...message, tag: TOPIC_TAGS.tracedData, traces: message.traces }
   }
 }
 

@@ -4,7 +4,7 @@ import type { Layer } from '../../../core/layer.ts'
 import type { MemberGoneEvent, MemberJoinedEvent } from '../../../core/ports.ts'
 import { TICK_MS, type TopicContext, type TopicCounters, type TopicNode } from './context.ts'
 import type { TopicEvent } from './events.ts'
-import { type DirectMessage, TOPIC_TAGS, type TopicProtocolMessage } from './messages.ts'
+import { type DirectMessage, directOf, TOPIC_TAGS, type TopicProtocolMessage } from './messages.ts'
 import type { RetentionOptions } from './options.ts'
 import { Publisher } from './publisher.ts'
 import { Retention } from './retention.ts'
@@ -56,9 +56,9 @@ export class Topics implements Layer<TopicProtocolMessage> {
   start(): void {}
 
   onMessage(from: PeerId, message: TopicProtocolMessage): void {
-    if (message.tag !== TOPIC_TAGS.relay) return this.#receive(from, message)
+    if (message.tag !== TOPIC_TAGS.relay) return this.#receive(from, directOf(message))
     const source = this.#context.router.onRelay(from, message)
-    if (source !== undefined) this.#receive(source, message.message)
+    if (source !== undefined) this.#receive(source, directOf(message.message))
   }
 
   onTimer(kind: number): void {
