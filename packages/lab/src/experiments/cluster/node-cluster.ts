@@ -40,10 +40,10 @@ export class NodeCluster {
     this.#onSerfEvent = onSerfEvent
   }
 
-  /** Starts `count` nodes without advancing time. They join through the first three. */
+  /** Starts `count` nodes without advancing time. The first three are the seeds of all, themselves included. */
   async start(count: number): Promise<void> {
     const seeds = Array.from({ length: Math.min(count, SEED_COUNT) }, (_, i) => nodeName(i))
-    for (let i = 0; i < count; i++) await this.add(seeds.filter((seed) => seed !== nodeName(i)))
+    for (let i = 0; i < count; i++) await this.add(seeds)
   }
 
   /** Starts the first `count` nodes, which know each other from the start. */

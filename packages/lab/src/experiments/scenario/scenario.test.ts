@@ -37,6 +37,8 @@ describe('a scenario', () => {
     expect(outcome.events).toEqual([
       { firedAt: 10_000, sender: 'n2', reached: 8, afterMs: expect.any(Number) as number },
     ])
+    // A node holds its events until it is ready, so this also shows that the cluster had started by then.
+    expect(outcome.events[0]?.afterMs).toBeLessThan(2000)
     const deaths = outcome.memberEvents.filter(
       ({ at, type, member }) => type === 'dead' && member === 'n5' && at < 50_000,
     )
