@@ -5,6 +5,7 @@ import { KvAgent, type Pair } from '../../../../test/support/kv-agents.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { SessionMonitor } from './session-monitor.ts'
 import { Sessions } from './sessions.ts'
+import { FOLDERS } from './strong-reader.ts'
 
 const STRONG = { strongStore: { embedded: 'a' } }
 
@@ -35,11 +36,11 @@ async function expire(agent: KvAgent, id: string): Promise<void> {
   await storeOf(agent).transact({ operations: [{ type: 'delete', key: `consul/session/${id}/valid` }] })
 }
 
-/** Runs an action between the next read of an agent and its commit. */
+/** Runs an action between an agent's next read of a key and its commit. The catalog commits in the background. */
 function beforeNextCommit(agent: KvAgent, action: () => Promise<unknown>): void {
   const transact = storeOf(agent).transact.bind(storeOf(agent))
   const spy = vi.spyOn(storeOf(agent), 'transact').mockImplementation(async (transaction) => {
-    if (transaction.guards?.some((guard) => 'modRevision' in guard)) {
+    if (transaction.guards?.some((guard) => 'modRevision' in guard && 'key' in guard && guard.key.startsWith(FOLDERS.kv))) {
       spy.mockRestore()
       await action()
     }
