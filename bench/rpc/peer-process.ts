@@ -1,12 +1,14 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { Agent, createServer, request } from 'node:http'
+import { readFileSync } from 'node:fs'
+import * as http from 'node:http'
+import * as https from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { createNode } from '../../packages/hearsay/src/index.ts'
 import { serveParent } from '../support/forked-process.ts'
 
-/** The way that two processes talk. `node:http` is not encrypted. */
-export type Contestant = 'node:http' | 'hearsay' | 'hearsay, encrypted'
+/** The way that two processes talk. */
+export type Contestant = 'node:http' | 'hearsay' | 'node:https' | 'hearsay, encrypted'
 
 /** A command for one of the two processes. Each responds with a string. */
 export type Command =
@@ -15,6 +17,8 @@ export type Command =
   | { readonly type: 'call'; readonly requests: number; readonly concurrency: number; readonly bytes: number }
   | { readonly type: 'cpu' }
 
+/** The files of the HTTPS server's certificate. */
+const [cert, key, ca] = process.argv.slice(2).map((file) => readFileSync(file))
 const KEY = new Uint8Array(32).fill(1)
 let call: (payload: Uint8Array) => Promise<Uint8Array>
 
@@ -27,10 +31,10 @@ serveParent<Command, string>(async (command) => {
 })
 
 async function serve(contestant: Contestant): Promise<string> {
-  if (contestant === 'node:http') {
-    const server = createServer({ keepAliveTimeout: 0 }, (incoming, response) =>
-      readBody(incoming, (body) => response.end(body)),
-    )
+  if (contestant === 'node:http' || contestant === 'node:https') {
+    const echo: http.RequestListener = (incoming, response) => readBody(incoming, (body) => response.end(body))
+    const server = contestant === 'node:http' ? http.createServer(echo) : https.createServer({ cert, key }, echo)
+    server.keepAliveTimeout = 0
     await once(server.listen(0, '127.0.0.1'), 'listening')
     return String((server.address() as AddressInfo).port)
   }
@@ -40,8 +44,10 @@ async function serve(contestant: Contestant): Promise<string> {
 }
 
 async function connect(contestant: Contestant, address: string): Promise<typeof call> {
-  if (contestant === 'node:http') {
-    const options = { host: '127.0.0.1', port: Number(address), method: 'POST', agent: new Agent({ keepAlive: true }) }
+  if (contestant === 'node:http' || contestant === 'node:https') {
+    const { Agent, request } = contestant === 'node:http' ? http : https
+    const agent = new Agent({ keepAlive: true })
+    const options = { host: '127.0.0.1', port: Number(address), method: 'POST', agent, ca }
     return (payload) =>
       new Promise((resolve, reject) =>
         request(options, (response) => readBody(response, resolve))

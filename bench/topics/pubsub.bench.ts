@@ -1,13 +1,11 @@
 import { parseArgs } from 'node:util'
-import { findPeer, missingPeer } from '../../test/support/peers.ts'
 import { measurePubSub, PUBSUB_PLAN, type PubSubPlan, type PubSubRow } from './pubsub/measure-pubsub.ts'
-import { CONTESTANTS, type ContestantName, SERVERS } from './pubsub/contestant.ts'
+import { CONTESTANTS, type ContestantName } from './pubsub/contestant.ts'
 import { comparePubSub, describePubSub } from './pubsub/report.ts'
 
 /**
- * `npm run bench -- pubsub [--json] [--rounds N] [NAME…]`: compares hearsay topics with js-libp2p GossipSub, Redis
- * pub/sub and NATS, or only the named contestants. Each contestant runs 20 nodes in its own process under the same
- * loads.
+ * `npm run bench -- pubsub [--json] [--rounds N] [NAME…]`: compares hearsay topics with js-libp2p GossipSub, or
+ * runs only the named contestant. Each runs 20 nodes in its own process under the same loads.
  */
 try {
   const { isJson, ...plan } = readArguments()
@@ -30,14 +28,7 @@ function readArguments(): Pick<PubSubPlan, 'contestants' | 'rounds'> & { isJson:
   if (unknown.length > 0)
     throw new Error(`unknown contestant ${unknown.join(', ')}: choose from ${CONTESTANTS.join(', ')}`)
   const selected = names.length === 0 ? CONTESTANTS : CONTESTANTS.filter((name) => names.includes(name))
-  return { isJson: values.json, rounds, contestants: selected.filter(isInstalled) }
-}
-
-function isInstalled(name: ContestantName): boolean {
-  const server = SERVERS[name]
-  if (server === undefined || findPeer(server) !== undefined) return true
-  process.stderr.write(`skipping ${name}: ${missingPeer(server)}\n`)
-  return false
+  return { isJson: values.json, rounds, contestants: selected }
 }
 
 function print(rows: readonly PubSubRow[]): void {

@@ -1,67 +1,38 @@
 import { parseArgs } from 'node:util'
-import { findPeer, missingPeer } from '../../test/support/peers.ts'
 import { select } from '../support/select.ts'
-import { summarize } from '../support/statistics.ts'
-import type { Load } from './topic-cost/client-process.ts'
-import { Deployment, SERVERS } from './topic-cost/deployment.ts'
+import { compare, describeResults, installed, integers, type Workload } from './brokers/compare.ts'
 
 /**
  * `npm run bench -- topic-cost [--rounds N] [--load NAME]… [RIVAL…]`: compares encrypted topics with Redis and NATS in six
- * processes, one of which publishes messages of 100 bytes. The contestants take turns, and each ratio is the median of
- * the ratios within a round.
+ * processes, one of which publishes messages of 100 bytes.
  */
-const FAST = { perSecond: 20_000, isTimed: false }
-const LOADS: readonly Load[] = [
-  { topic: 'five', subscribers: 5, isText: false, ...FAST },
-  { topic: 'one', subscribers: 1, isText: false, ...FAST },
-  { topic: 'five-text', subscribers: 5, isText: true, ...FAST },
-  { topic: 'one-text', subscribers: 1, isText: true, ...FAST },
-  { topic: 'latency', subscribers: 5, isText: false, perSecond: 200, isTimed: true },
+const WORKLOADS: readonly Workload[] = [
+  workload('five', [1, 2, 3, 4, 5], 20_000),
+  workload('one', [1], 20_000),
+  workload('five-text', [1, 2, 3, 4, 5], 20_000),
+  workload('one-text', [1], 20_000),
+  workload('latency', [1, 2, 3, 4, 5], 200),
 ]
-const SECONDS = 2
-const WARM_UP_ROUNDS = 2
 
 const options = { rounds: { type: 'string', default: '5' }, load: { type: 'string', multiple: true } } as const
 const { values, positionals } = parseArgs({ options, allowPositionals: true })
-const rounds = Number(values.rounds)
-if (!Number.isInteger(rounds) || rounds < 1)
-  throw new Error(`--rounds must be a positive integer, got ${values.rounds}`)
-const loads = select(LOADS, ({ topic }) => topic, values.load ?? [])
-const rivals = select(Object.keys(SERVERS) as (keyof typeof SERVERS)[], String, positionals).filter(isInstalled)
+const [rounds = 0] = integers('rounds', [values.rounds], 1, 600)
+const workloads = select(WORKLOADS, ({ topology }) => topology.topic, values.load ?? [])
+const progress = (text: string): boolean => process.stderr.write(`  … ${text}\n`)
+const rivals = installed(select(['redis', 'redis-pipelined', 'nats'] as const, String, positionals), progress)
+const warmUp = workloads.map((one) => ({ ...one, seconds: 4 }))
 
-const deployments = await Promise.all((['hearsay', ...rivals] as const).map((name) => Deployment.start(name, loads)))
-try {
-  for (const load of loads) print(load, await measure(load))
-} finally {
-  await Promise.all(deployments.map((deployment) => deployment.close()))
+const plan = { rivals, processes: 6, warmUp, workloads, rounds, seconds: 2, progress }
+for await (const [{ topology, load }, results] of compare(plan)) {
+  const { topic, subscribers, isTimed } = topology
+  process.stdout.write(`${topic}: ${load.perSecond} messages/s to ${subscribers.length} of 6 processes\n`)
+  process.stdout.write(describeResults(results, isTimed ? 'p50' : 'cpu'))
 }
 
-/** Returns each deployment's results by round, after the rounds that warm up. */
-async function measure(load: Load): Promise<number[][]> {
-  const results = deployments.map((): number[] => [])
-  for (let round = -WARM_UP_ROUNDS; round < rounds; round++) {
-    for (const [i, deployment] of deployments.entries()) {
-      const result = await deployment.run(load, SECONDS)
-      if (round >= 0) results[i]?.push(result)
-    }
+function workload(topic: string, subscribers: readonly number[], perSecond: number): Workload {
+  const form = { isText: topic.endsWith('-text'), isTimed: topic === 'latency' }
+  return {
+    topology: { topic, publishers: [0], subscribers, ...form },
+    load: { bytes: 100, perSecond, arrivals: 'ticks' },
   }
-  return results
-}
-
-function print({ topic, subscribers, perSecond, isTimed }: Load, results: readonly (readonly number[])[]): void {
-  const metric = isTimed ? 'median latency in ms' : 'CPU per delivery in µs'
-  process.stdout.write(`${topic}: ${perSecond} messages/s to ${subscribers} of 6 processes, ${metric}\n`)
-  const [ours = []] = results
-  for (const [i, theirs] of results.entries()) {
-    const { min, median, max } = summarize(ours.map((value, round) => value / (theirs[round] as number)))
-    const ratio = i === 0 ? '' : `  hearsay: ${median.toFixed(2)} × (${min.toFixed(2)} to ${max.toFixed(2)})`
-    const figure = summarize(theirs).median.toPrecision(3)
-    process.stdout.write(`  ${deployments[i]?.name.padEnd(16)} ${figure.padStart(6)}${ratio}\n`)
-  }
-}
-
-function isInstalled(name: keyof typeof SERVERS): boolean {
-  if (findPeer(SERVERS[name]) !== undefined) return true
-  process.stderr.write(`skipping ${name}: ${missingPeer(SERVERS[name])}\n`)
-  return false
 }

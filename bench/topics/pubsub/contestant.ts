@@ -1,25 +1,18 @@
-import type { PeerProgram } from '../../../test/support/peers.ts'
-
 /** The name of a pub/sub implementation. */
-export type ContestantName = 'hearsay' | 'libp2p' | 'redis' | 'nats' | 'hearsay-strict' | 'libp2p-signed'
+export type ContestantName = 'hearsay' | 'libp2p' | 'hearsay-strict' | 'libp2p-signed'
 
 /** The contestants that do not sign their messages. */
-export const CONTESTANTS: readonly ContestantName[] = ['hearsay', 'libp2p', 'redis', 'nats']
-
-/** The server program of each broker-based contestant. */
-export const SERVERS: Partial<Record<ContestantName, PeerProgram>> = { redis: 'redis-server', nats: 'nats-server' }
+export const CONTESTANTS: readonly ContestantName[] = ['hearsay', 'libp2p']
 
 /** Called each time a message is delivered to a node. */
 export type OnDelivery = (node: number, payload: Uint8Array) => void
 
 /** A set of nodes in this process that all subscribe to one topic. */
 export interface Contestant extends AsyncDisposable {
-  /** The process id of the broker, if there is one. */
-  readonly serverPid?: number
   /** Publishes from one node. The message is also delivered to that node. */
   publish(node: number, payload: Buffer): Promise<unknown>
   /**
-   * Returns the number of messages received from the network, including duplicates. Absent if a broker sends each once.
+   * Returns the number of messages received from the network, including duplicates.
    */
   copies?(): number
   /** Stops a node without a graceful leave. */

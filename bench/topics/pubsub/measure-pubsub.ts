@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { ForkedProcess } from '../../support/forked-process.ts'
-import { type ContestantName, SERVERS } from './contestant.ts'
+import type { ContestantName } from './contestant.ts'
 import type { Load } from './load.ts'
 import { type LoadStats, Trial } from './trial.ts'
 
@@ -119,7 +119,6 @@ async function measureDeaths(
 ): Promise<PubSubRow[]> {
   const rows: PubSubRow[] = []
   for (const [contestant, trial] of trials) {
-    if (SERVERS[contestant] !== undefined) continue // with a broker, only the broker's crash matters, and that loses everything
     progress(`crashing a node of ${contestant}`)
     const figures = await trial.run({ bytes, seconds: 2 * seconds, pace: { perSecond }, crashNode: VICTIM })
     rows.push({ contestant, kind: 'death', bytes, rounds: [figures] })

@@ -12,9 +12,9 @@ interface Metric {
 }
 
 const METRICS: readonly Metric[] = [
-  { label: 'µs CPU per delivery', kind: 'full', key: 'cpuPerDelivery', limits: { libp2p: 0.1, redis: 1.5 } },
+  { label: 'µs CPU per delivery', kind: 'full', key: 'cpuPerDelivery', limits: { libp2p: 0.1 } },
   { label: 'deliveries per second', kind: 'full', key: 'deliveriesPerSecond', limits: {} },
-  { label: 'p50 latency, ms', kind: 'steady', key: 'p50Ms', limits: { redis: 2 } },
+  { label: 'p50 latency, ms', kind: 'steady', key: 'p50Ms', limits: {} },
   { label: 'p99 latency, ms', kind: 'steady', key: 'p99Ms', limits: { libp2p: 0.5 } },
   { label: 'resident MiB per node', kind: 'steady', key: 'residentMiB', limits: { libp2p: 0.3 } },
   { label: 'heap MiB per node', kind: 'steady', key: 'heldMiB', limits: {} },

@@ -3,12 +3,12 @@ import { randomInt, Rng } from 'hearsay-common'
 import { quantile } from '../../../packages/lab/src/experiments/measure.ts'
 import { providePromiseMethods } from '../../../test/interop/gossipsub/promise-methods.ts'
 import { heapInUse } from '../../../test/support/heap.ts'
-import { cpuSeconds, residentMiB } from '../../support/process-cost.ts'
+import { residentMiB } from '../../support/process-cost.ts'
 import type { Contestant, ContestantName, StartContestant } from './contestant.ts'
 import { DeliveryTracker } from './delivery-tracker.ts'
 import { type Load, createPayload, publishAll, readId } from './load.ts'
 
-/** The results of one load. Costs include the broker, if there is one. */
+/** The results of one load. */
 export interface LoadStats {
   readonly published: number
   readonly lost: number
@@ -19,7 +19,7 @@ export interface LoadStats {
   /** Time from publishing until delivery to another node, in milliseconds. */
   readonly p50Ms: number
   readonly p99Ms: number
-  /** Copies received per delivery to a node other than the publisher. Undefined if a broker sends each message once. */
+  /** Copies received per delivery to a node other than the publisher. */
   readonly copies?: number | undefined
   /** Resident memory added per node, in MiB. This may include unused capacity. */
   readonly residentMiB: number
@@ -36,8 +36,6 @@ const IMPORTERS: Readonly<Record<ContestantName, () => Promise<StartContestant>>
   },
   'hearsay-strict': async () => signing((await import('./hearsay.ts')).startHearsay),
   'libp2p-signed': async () => signing(await IMPORTERS.libp2p()),
-  redis: async () => (await import('./redis.ts')).startRedis,
-  nats: async () => (await import('./nats.ts')).startNats,
 }
 
 function signing(
@@ -64,7 +62,6 @@ export async function warmUp(name: ContestantName): Promise<void> {
 /** The running nodes of one contestant in this process. */
 export class Trial implements AsyncDisposable {
   readonly #contestant: Contestant
-  readonly #serverPid: number | undefined
   readonly #tracker: DeliveryTracker
   readonly #baseline: Memory
   readonly #rng = new Rng(1)
@@ -73,7 +70,6 @@ export class Trial implements AsyncDisposable {
 
   private constructor(contestant: Contestant, tracker: DeliveryTracker, nodes: number, baseline: Memory) {
     this.#contestant = contestant
-    this.#serverPid = contestant.serverPid
     this.#tracker = tracker
     this.#nodes = Array.from({ length: nodes }, (_, i) => i)
     this.#baseline = baseline
@@ -124,10 +120,9 @@ export class Trial implements AsyncDisposable {
 
   #counts(): Counts {
     const { published, deliveries, duplicates, inFlight } = this.#tracker
-    const cpu = ownCpuSeconds() + (this.#serverPid === undefined ? 0 : cpuSeconds(this.#serverPid))
     return {
       at: performance.now(),
-      cpu,
+      cpu: ownCpuSeconds(),
       published,
       deliveries,
       duplicates,
@@ -155,9 +150,8 @@ export class Trial implements AsyncDisposable {
   }
 
   #memoryPerNode(): Pick<LoadStats, 'residentMiB' | 'heldMiB'> {
-    const server = this.#serverPid === undefined ? 0 : residentMiB(this.#serverPid)
     const { resident, held } = memoryNow()
-    const share = (now: number, baseline: number): number => (now - baseline + server) / this.#nodes.length
+    const share = (now: number, baseline: number): number => (now - baseline) / this.#nodes.length
     return { residentMiB: share(resident, this.#baseline.resident), heldMiB: share(held, this.#baseline.held) }
   }
 }

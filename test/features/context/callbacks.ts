@@ -280,7 +280,8 @@ export const CALLBACKS: Readonly<Record<string, (cluster: Cluster, recorder: Rec
       r.within('its request', () => forward(request, response, () => (next(), response.end()))),
     )
     await Promise.all([once(server.listen(0, '127.0.0.1'), 'listening'), pages.ready()])
-    for (const path of ['/', '/invalid'])
+    // the error comes first, because only the first response in a second makes Node.js set a timer for its date
+    for (const path of ['/invalid', '/'])
       await (await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`)).text()
     server.close().closeAllConnections()
   },

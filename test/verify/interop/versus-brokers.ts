@@ -1,64 +1,26 @@
-import { measurePubSub, PUBSUB_PLAN, type PubSubRow } from '../../../bench/topics/pubsub/measure-pubsub.ts'
-import { CONTESTANTS, SERVERS } from '../../../bench/topics/pubsub/contestant.ts'
-import { comparePubSub, describePubSub } from '../../../bench/topics/pubsub/report.ts'
-import type { LoadStats } from '../../../bench/topics/pubsub/trial.ts'
-import { findPeer, missingPeer } from '../../support/peers.ts'
-import type { Check, Report } from '../check.ts'
+import { allPublish, RIVALS } from '../../../bench/topics/brokers/all-publish.ts'
+import { compare, describeResults, installed } from '../../../bench/topics/brokers/compare.ts'
+import type { Check } from '../check.ts'
 
 const PLANS = {
-  small: { nodes: 5, sizes: [100], rounds: 1, seconds: 0.2, perSecond: 50, inFlight: 8, isolated: false },
-  full: { ...PUBSUB_PLAN, rounds: 5, seconds: 1.5 }, // the benchmark's own size takes eleven minutes
+  small: { ...allPublish(3, [1024], [200], 0.1), rounds: 1, seconds: 0.25 },
+  full: { ...allPublish(8, [1024], [20, 200], 20), rounds: 5, seconds: 2 },
 }
-/** The maximum average number of copies of a message that a hearsay node may receive. */
-const MAX_COPIES = 1.2
 
 /**
- * Runs the `pubsub` benchmark against its limits. The small size checks exactly-once delivery only, not time or memory.
+ * Runs the benchmark `all-publish`, which throws if a message is lost, repeated or out of order. The times depend on the
+ * machine, so they are only reported; the check `operation-counts` notices a regression.
  */
 export const check: Check = {
   name: 'versus-brokers',
   title:
-    'topics deliver each message once, in about one copy, even when a node dies; at a tenth of GossipSub’s CPU and close to a broker’s',
+    'processes that all publish get each message once and in order, beside Redis, Redis with TLS, NATS and a bare mesh',
   async run(size, report, signal) {
-    const missing = Object.values(SERVERS).filter((server) => findPeer(server) === undefined)
-    for (const server of missing) report.skip(missingPeer(server))
-    const contestants = CONTESTANTS.filter((name) => !missing.includes(SERVERS[name] as never))
+    const rivals = installed(RIVALS, (reason) => report.skip(reason))
     const progress = (text: string): void => report.progress(text)
-    const rows = await measurePubSub({ ...PLANS[size], contestants, progress, signal })
-    for (const row of rows) checkDeliveries(report, row)
-    checkCopies(report, rows)
-    for (const comparison of comparePubSub(rows)) {
-      report.note(describePubSub(comparison))
-      if (size === 'small') continue
-      for (const { baseline, value, limit } of comparison.ratios) {
-        if (limit === undefined) continue
-        const name = `${comparison.label}, ${comparison.bytes} bytes, hearsay/${baseline}`
-        report.figure(name, value, `(at most ${limit})`)
-        report.expect(value <= limit, `${name}: ${value.toFixed(2)} > ${limit}`)
-      }
+    for await (const [{ load }, results] of compare({ ...PLANS[size], rivals, progress, signal })) {
+      const tables = (['cpu', 'p50', 'p99'] as const).map((metric) => describeResults(results, metric))
+      report.note(`${load.perSecond} messages/s per process\n${tables.join('')}`)
     }
   },
-}
-
-function checkDeliveries(report: Report, { contestant, kind, bytes, rounds }: PubSubRow): void {
-  const sum = (key: 'published' | 'lost' | 'duplicates'): number => rounds.reduce((all, round) => all + round[key], 0)
-  const label = `${contestant}, ${kind === 'death' ? 'a node dies' : kind}, ${bytes} bytes`
-  report.figure(`published: ${label}`, sum('published'))
-  report.figure('… lost', sum('lost'))
-  report.expect(sum('published') > 0, `${label}: nothing was published`)
-  report.expect(sum('duplicates') === 0, `${label}: ${sum('duplicates')} duplicate deliveries`)
-  if (contestant !== 'hearsay' && kind === 'death') return // the rivals do not guarantee this
-  report.expect(
-    sum('lost') === 0,
-    `${label}: ${sum('lost')} of ${sum('published')} messages did not reach every subscriber`,
-  )
-}
-
-/** Publishers send directly to each subscriber, so only retransmissions raise the average above 1. */
-function checkCopies(report: Report, rows: readonly PubSubRow[]): void {
-  const rounds = rows.filter(({ contestant }) => contestant === 'hearsay').flatMap((row) => row.rounds)
-  const sum = (of: (one: LoadStats) => number): number => rounds.reduce((all, one) => all + of(one), 0)
-  const copies = sum((one) => one.published * (one.copies ?? 0)) / sum((one) => one.published)
-  report.figure('copies per delivery, hearsay', copies, `(at most ${MAX_COPIES})`)
-  report.expect(copies >= 1 && copies <= MAX_COPIES, `${copies.toFixed(2)} copies per delivery`)
 }

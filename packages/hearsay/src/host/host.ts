@@ -147,8 +147,8 @@ export interface Handshake {
 
 /** Encrypts the records of one connection, in order. A record has at most 65,535 bytes, including a 16-byte tag. */
 export interface RecordCipher {
-  /** @param prefix - Bytes to put before the record, which saves the caller a copy. They are not encrypted. */
-  encrypt(plain: Uint8Array, prefix?: Uint8Array): Uint8Array
+  /** Returns the record in parts, because joining a large one costs more than encrypting it. */
+  encrypt(plain: Uint8Array): readonly Uint8Array[]
   /** Returns new bytes, so `record` may be reused. Returns `undefined` if it is forged, replayed or out of order. */
   decrypt(record: Uint8Array): Uint8Array | undefined
 }

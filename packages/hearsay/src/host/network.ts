@@ -48,8 +48,11 @@ export interface NetworkListener {
 
 /** A TCP connection. Each direction closes separately. */
 export interface Socket {
-  /** Queues bytes. Returns false if the send buffer is now full; `onDrain` follows once it has emptied. */
-  write(bytes: Uint8Array): boolean
+  /**
+   * Queues bytes. Returns false if the send buffer is now full; `onDrain` follows once it has emptied.
+   * @param hasMore - Whether another write follows at once, with which this one can share a system call.
+   */
+  write(bytes: Uint8Array, hasMore?: boolean): boolean
   /** Closes the sending direction after the queued bytes. Data is still received. */
   end(): void
   /** Closes both directions at once and discards the queued bytes. `onClose` follows. */

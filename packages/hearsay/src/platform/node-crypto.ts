@@ -11,7 +11,7 @@ import {
 } from 'node:crypto'
 import { plainView } from 'hearsay-common/node'
 import { type HostCrypto, SIGNING_KEY_BYTES, type SigningKey, type Verifier } from '../host/host.ts'
-import { NoiseHandshake } from './noise.ts'
+import { increment, NoiseHandshake } from './noise.ts'
 
 const NONCE_BYTES = 12
 const TAG_BYTES = 16
@@ -40,7 +40,7 @@ export class NodeCrypto implements HostCrypto {
     const encrypted = Buffer.allocUnsafe(HEADER_BYTES + plain.length + TAG_BYTES)
     encrypted[0] = VERSION
     encrypted.set(nonce, 1)
-    this.#incrementNonce()
+    increment(nonce)
     encrypted.set(cipher.update(plain), HEADER_BYTES)
     cipher.final()
     encrypted.set(cipher.getAuthTag(), encrypted.length - TAG_BYTES)
@@ -80,14 +80,6 @@ export class NodeCrypto implements HostCrypto {
     const x = Buffer.from(publicKey).toString('base64url')
     const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' })
     return (message, signature) => verify(null, message, key, signature)
-  }
-
-  #incrementNonce(): void {
-    const nonce = this.#nonce
-    for (let i = NONCE_BYTES - 1; i >= 0; i--) {
-      nonce[i] = (nonce[i] as number) + 1
-      if (nonce[i] !== 0) break
-    }
   }
 }
 

@@ -51,6 +51,10 @@ function connect(a: NoiseHandshake, b: NoiseHandshake, first = a.write()): reado
   return [a.split(), b.split()]
 }
 
+function seal(cipher: RecordCipher, plain: Uint8Array): Uint8Array {
+  return new Uint8Array(Buffer.concat(cipher.encrypt(plain)))
+}
+
 describe('the Noise handshake', () => {
   it('changes the key of a direction after 1 GiB, at the same record on both sides', () => {
     const pair = (): readonly [RecordCipher, RecordCipher] =>
@@ -61,12 +65,12 @@ describe('the Noise handshake', () => {
     const [[sender, receiver], [idle]] = [pair(), pair()] // `idle` has the same keys and nonces, but sends little
     const [large, small] = [new Uint8Array(2 ** 20 - 16), new Uint8Array(8)]
     const step = (): boolean => {
-      const record = sender.encrypt(large)
+      const record = seal(sender, large)
       expect(receiver.decrypt(record)?.length).toBe(large.length)
-      return Buffer.compare(record.subarray(0, 8), idle.encrypt(small).subarray(0, 8)) === 0
+      return Buffer.compare(record.subarray(0, 8), seal(idle, small).subarray(0, 8)) === 0
     }
     expect(Array.from({ length: 1026 }, step).indexOf(false)).toBe(1024)
-    expect(sender.decrypt(receiver.encrypt(small))).toEqual(small)
+    expect(sender.decrypt(seal(receiver, small))).toEqual(small)
   }, 120_000)
 
   it('matches the published vector', () => {
@@ -79,7 +83,7 @@ describe('the Noise handshake', () => {
     expect(a.read(fromHex(second[1]))).toBe(true)
     let [sender, receiver] = [a.split(), b.split()]
     for (const [payload, ciphertext] of records) {
-      expect(sender.encrypt(fromHex(payload))).toEqual(fromHex(ciphertext))
+      expect(seal(sender, fromHex(payload))).toEqual(fromHex(ciphertext))
       expect(receiver.decrypt(fromHex(ciphertext))).toEqual(fromHex(payload))
       ;[sender, receiver] = [receiver, sender]
     }
@@ -104,7 +108,7 @@ describe('the Noise handshake', () => {
 
   it('rejects records that are replayed, reordered, reflected or truncated', () => {
     const [a, b] = connect(initiator(), responder())
-    const [first, second] = [a.encrypt(Uint8Array.of(1)), a.encrypt(Uint8Array.of(2))]
+    const [first, second] = [seal(a, Uint8Array.of(1)), seal(a, Uint8Array.of(2))]
     expect([b.decrypt(second), a.decrypt(first), b.decrypt(first.subarray(4))]).toEqual([
       undefined,
       undefined,
@@ -116,7 +120,7 @@ describe('the Noise handshake', () => {
   it('accepts a replayed first message, but none of the records that followed it', () => {
     const a = initiator()
     const first = a.write()
-    const record = connect(a, responder(), first)[0].encrypt(Uint8Array.of(1))
+    const record = seal(connect(a, responder(), first)[0], Uint8Array.of(1))
     const victim = responder()
     expect(victim.read(first)).toBe(true)
     victim.write()

@@ -60,7 +60,7 @@ export class NoiseHandshake implements Handshake {
     const e = this.#e.publicKey.export({ format: 'der', type: 'spki' }).subarray(-DH_BYTES)
     this.#mixEphemeral(e)
     if (!this.#isInitiator) this.#mixKey(dh(this.#e, this.#re))
-    const ciphertext = this.#cipher.encryptWithAd(this.#h, payload)
+    const ciphertext = Buffer.concat(this.#cipher.encryptWithAd(this.#h, payload))
     this.#mixHash(ciphertext)
     return plainView(Buffer.concat([e, ciphertext]))
   }
@@ -81,7 +81,7 @@ export class NoiseHandshake implements Handshake {
     const sending = new CipherState(this.#isInitiator ? k1 : k2)
     const receiving = new CipherState(this.#isInitiator ? k2 : k1)
     return {
-      encrypt: (plain, prefix) => sending.encryptWithAd(EMPTY, plain, prefix),
+      encrypt: (plain) => sending.encryptWithAd(EMPTY, plain),
       decrypt: (record) => receiving.decryptWithAd(EMPTY, record),
     }
   }
@@ -112,25 +112,25 @@ export class NoiseHandshake implements Handshake {
 /** AES-256-GCM with a counter as the nonce (sections 5.1 and 12.4). */
 class CipherState {
   #k: Uint8Array
-  readonly #nonce = Buffer.alloc(12)
-  #n = 0n
+  /** Ends with the number of the next record. */
+  readonly #nonce = new Uint8Array(12)
   #bytes = 0
 
   constructor(k: Uint8Array) {
     this.#k = k
   }
 
-  encryptWithAd(ad: Uint8Array, plain: Uint8Array, prefix: Uint8Array = EMPTY): Uint8Array {
-    this.#nonce.writeBigUInt64BE(this.#n++, 4)
+  encryptWithAd(ad: Uint8Array, plain: Uint8Array): readonly Uint8Array[] {
     const cipher = createCipheriv('aes-256-gcm', this.#k, this.#nonce)
     if (ad.length > 0) cipher.setAAD(ad)
     this.#count(plain.length + TAG_BYTES)
-    return plainView(Buffer.concat([prefix, cipher.update(plain), cipher.final(), cipher.getAuthTag()]))
+    const encrypted = plainView(cipher.update(plain))
+    cipher.final()
+    return [encrypted, plainView(cipher.getAuthTag())]
   }
 
   decryptWithAd(ad: Uint8Array, ciphertext: Uint8Array): Uint8Array | undefined {
     if (ciphertext.length < TAG_BYTES) return undefined
-    this.#nonce.writeBigUInt64BE(this.#n, 4)
     const decipher = createDecipheriv('aes-256-gcm', this.#k, this.#nonce)
     if (ad.length > 0) decipher.setAAD(ad)
     decipher.setAuthTag(ciphertext.subarray(-TAG_BYTES))
@@ -140,17 +140,25 @@ class CipherState {
     } catch {
       return undefined
     }
-    this.#n++
     this.#count(ciphertext.length)
     return plainView(plain)
   }
 
   /** Both sides count the same bytes, so they call Rekey (sections 4.2 and 11.3) after the same record. */
   #count(bytes: number): void {
+    increment(this.#nonce)
     this.#bytes += bytes
     if (this.#bytes < REKEY_BYTES) return
     this.#bytes = 0
     this.#k = createCipheriv('aes-256-gcm', this.#k, Buffer.alloc(12).fill(0xff, 4)).update(new Uint8Array(32))
+  }
+}
+
+/** Adds one to a big-endian counter. */
+export function increment(counter: Uint8Array): void {
+  for (let i = counter.length - 1; i >= 0; i--) {
+    counter[i] = (counter[i] as number) + 1
+    if (counter[i] !== 0) break
   }
 }
 

@@ -6,6 +6,7 @@ import type { TimerDriver } from './timer-driver.ts'
 /** Adapts a TCP or TLS socket to the host's {@link Socket}. */
 export class TcpSocket implements Socket {
   readonly #socket: NetSocket
+  #isCorked = false
 
   constructor(socket: NetSocket) {
     this.#socket = socket
@@ -36,8 +37,14 @@ export class TcpSocket implements Socket {
     socket.on('close', () => driver.handleInput(() => listener.onClose(failure)))
   }
 
-  write(bytes: Uint8Array): boolean {
-    return this.#socket.writable && this.#socket.write(bytes)
+  write(bytes: Uint8Array, hasMore = false): boolean {
+    const socket = this.#socket
+    if (!socket.writable) return false
+    if (hasMore && !this.#isCorked) socket.cork()
+    const hasRoom = socket.write(bytes)
+    if (!hasMore && this.#isCorked) socket.uncork()
+    this.#isCorked = hasMore
+    return hasRoom
   }
 
   end(): void {

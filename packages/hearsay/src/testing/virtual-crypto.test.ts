@@ -40,7 +40,7 @@ describe('VirtualCrypto', () => {
 
   it('rejects records that are reordered, reflected, replayed or from another connection', () => {
     const [sender, receiver] = connect()
-    const [first, second] = [sender.encrypt(plain), sender.encrypt(plain)]
+    const [first, second] = [...sender.encrypt(plain), ...sender.encrypt(plain)] as [Uint8Array, Uint8Array]
     expect(first).toHaveLength(plain.length + 16)
     expect(receiver.decrypt(second)).toBeUndefined()
     expect(sender.decrypt(first)).toBeUndefined()

@@ -94,12 +94,11 @@ function recordCipher(key: Uint8Array, isInitiator: boolean): RecordCipher {
   let sent = isInitiator ? 0 : 1
   let received = 1 - sent
   return {
-    encrypt(plain, prefix = new Uint8Array(0)) {
-      const record = new Uint8Array(prefix.length + plain.length + TAG_BYTES)
-      record.set(prefix)
-      record.set(plain, prefix.length)
+    encrypt(plain) {
+      const record = new Uint8Array(plain.length + TAG_BYTES)
+      record.set(plain)
       sent += 2
-      return sign(key, counterBytes(sent), record, prefix.length)
+      return [sign(key, counterBytes(sent), record, 0)]
     },
     decrypt(record) {
       if (record.length < TAG_BYTES || !verify(key, counterBytes(received + 2), record, 0)) return undefined

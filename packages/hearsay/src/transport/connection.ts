@@ -30,6 +30,8 @@ const REFUSALS = [
 
 const EMPTY: Uint8Array = new Uint8Array(0)
 const TAG_BYTES = 16
+/** The parts of a larger record are written as they are, without a copy. */
+const MAX_JOINED_BYTES = 8000
 /** TLS ends at a relay. In a cluster that has no key, a tunnel's own key exchange keeps its records from the relay. */
 const TUNNEL_KEY = new Uint8Array(32)
 
@@ -160,14 +162,13 @@ export class Connection implements ResumableListener {
 
   /** Sends a record. The bytes are copied. */
   write(plain: Uint8Array): void {
+    const parts = this.#cipher?.encrypt(plain) ?? [plain]
     const length = plain.length + (this.#cipher === undefined ? 0 : TAG_BYTES)
     prefix[0] = length >> 8
     prefix[1] = length
-    if (this.#cipher !== undefined) return this.#send(this.#cipher.encrypt(plain, prefix))
-    const bytes = slab.allocate(prefix.length + length)
-    bytes.set(prefix)
-    bytes.set(plain, prefix.length)
-    this.#send(bytes)
+    if (parts.length === 1 || length <= MAX_JOINED_BYTES) return this.#send(slab.concat(prefix, ...parts))
+    this.#send(slab.copy(prefix), true)
+    for (const part of parts) this.#send(part, part !== parts.at(-1))
   }
 
   /** Closes the connection without losing records in either direction. */
@@ -407,9 +408,9 @@ export class Connection implements ResumableListener {
     this.#send(slab.copy(Uint8Array.of(...header, ...record)))
   }
 
-  #send(bytes: Uint8Array): void {
+  #send(bytes: Uint8Array, hasMore = false): void {
     this.#context.counters.bytesSent += bytes.length
-    this.isWritable = this.socket.write(bytes)
+    this.isWritable = this.socket.write(bytes, hasMore)
   }
 
   /** A dialer does not warn about a peer that sends no preamble: that peer merely does not run hearsay. */

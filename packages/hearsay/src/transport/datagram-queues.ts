@@ -2,7 +2,7 @@ import { Fifo } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type { TransportContext } from './context.ts'
 import { CLASSES } from './frames.ts'
-import type { DeliveryQueue } from './scheduler.ts'
+import type { DeliveryQueue } from './class-scheduler.ts'
 import type { Sender } from './storm-control.ts'
 
 /** The limits on the messages that wait, from all senders together. */

@@ -2,6 +2,7 @@ import { Fifo, type Steps, VarintReader, WireError } from 'hearsay-common'
 import type { MsgpackWriter } from 'hearsay-common/msgpack'
 import type { PeerId } from '../core/env.ts'
 import type { Protocol } from '../core/protocol.ts'
+import type { DeliveryQueue } from './class-scheduler.ts'
 import {
   classOf,
   FRAME,
@@ -14,7 +15,7 @@ import {
   writeUint,
 } from './frames.ts'
 import type { ReceiveAccount, ReceiveBudget } from './memory-budgets.ts'
-import type { DeliveryLoop, DeliveryQueue } from './scheduler.ts'
+import type { DeliveryLoop } from './scheduler.ts'
 
 /** The limit on one peer's undelivered bytes. A sender that obeys flow control stays below it. */
 const MAX_BUFFERED_BYTES = 128 * 2 ** 20
@@ -143,7 +144,7 @@ export class ReceiveQueues implements ReceiveAccount {
     }
     if (end > start) {
       this.#reserve(queue, batchCost)
-      this.#push(queue, compact(data.subarray(start, end)))
+      this.#push(queue, compact(end - start === data.length ? data : data.subarray(start, end)))
     }
     if (end === data.length) return
     const length = reader.at - end + size

@@ -279,16 +279,16 @@ export class ResumableSocket implements Socket {
 
   // Socket implementation
 
-  write(bytes: Uint8Array): boolean {
+  write(bytes: Uint8Array, hasMore = false): boolean {
     if (this.#state !== 'open' || this.#isEnded) return true
     this.#written += bytes.length
     if (this.route === undefined) {
       if (this.#isRetaining) this.#inFlight.push(bytes)
       if (this.#written - this.#acked > MAX_RETAINED_BYTES) this.stopRetaining()
-      return (this.#tcp as Socket).write(bytes)
+      return (this.#tcp as Socket).write(bytes, hasMore)
     }
     this.#unsent.push(bytes)
-    this.#transmit()
+    if (!hasMore) this.#transmit()
     this.#needsDrain = this.#unsent.length > 0
     return !this.#needsDrain
   }

@@ -1,6 +1,6 @@
 import { Fifo, type TokenBucket } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
-import { CLASSES } from './frames.ts'
+import type { DeliveryQueue } from './class-scheduler.ts'
 import type { TransportOptions } from './ports.ts'
 import { bucketFor, type Sender, type StormControl } from './storm-control.ts'
 
@@ -20,55 +20,6 @@ const THROTTLE_MS = 10
 const DATAGRAMS_PER_TURN = 32
 
 /**
- * Decides which queue is served next: the highest class first, and round-robin within a class. Each lower class goes
- * first in one turn out of eight, so that it cannot starve.
- */
-export class ClassScheduler<T> {
-  readonly #classes: readonly Fifo<T>[] = [new Fifo(), new Fifo(), new Fifo()]
-  #turn = 0
-  #size = 0
-
-  get isEmpty(): boolean {
-    return this.#size === 0
-  }
-
-  /** @param trafficClass - A value of {@link CLASSES}. */
-  add(queue: T, trafficClass: number): void {
-    this.#classes[trafficClass]?.push(queue)
-    this.#size++
-  }
-
-  /** Removes and returns the queue whose turn it is. */
-  next(): T | undefined {
-    if (this.#size === 0) return undefined
-    this.#size--
-    this.#turn = (this.#turn + 1) % 8
-    const first = this.#turn === 0 ? CLASSES.bulk : this.#turn === 4 ? CLASSES.messages : CLASSES.control
-    let queue = this.#classes[first]?.shift()
-    for (let i = 0; queue === undefined; i++) queue = (this.#classes[i] as Fifo<T>).shift()
-    return queue
-  }
-}
-
-/** A queue of received messages. */
-export interface DeliveryQueue {
-  /** A value of {@link CLASSES}. It orders the queue only among those of its sender. */
-  trafficClass: number
-  /**
-   * Delivers one message, and returns its size in bytes, or 0 if there was none. A queue that has more must add itself
-   * to the {@link DeliveryLoop} again.
-   */
-  deliverNext(): number
-}
-
-/** The queues of a sender that has messages waiting. */
-interface Backlog {
-  readonly sender: Sender
-  readonly queues: ClassScheduler<DeliveryQueue>
-  creditMs: number
-}
-
-/**
  * Delivers a node's received messages within a time budget, so that slow handlers cannot starve failure detection.
  * Senders get equal time, however many queues they use, by deficit round robin (Shreedhar and Varghese, 1995).
  */
@@ -76,10 +27,9 @@ export class DeliveryLoop {
   readonly #options: TransportOptions
   readonly #control: StormControl
   readonly #total: TokenBucket | undefined
-  readonly #backlogs = new Map<Sender, Backlog>()
-  readonly #ready = new Fifo<Backlog>()
-  /** The backlogs whose sender's token bucket is empty. */
-  readonly #throttled: Backlog[] = []
+  readonly #ready = new Fifo<Sender>()
+  /** The senders whose token bucket is empty. */
+  readonly #throttled: Sender[] = []
   #serving: DeliveryQueue | undefined
   /** The time spent in handlers, and the datagrams that were read, since the loop last yielded. */
   #spentMs = 0
@@ -98,13 +48,12 @@ export class DeliveryLoop {
   /** Schedules one call of `deliverNext`. Call {@link run} afterwards. */
   add(queue: DeliveryQueue, from: PeerId): void {
     const sender = this.#control.senderAt(from)
-    let backlog = this.#backlogs.get(sender)
-    if (backlog === undefined) {
-      this.#backlogs.set(sender, (backlog = { sender, queues: new ClassScheduler(), creditMs: QUANTUM_MS }))
-      this.#ready.push(backlog)
+    if (!sender.isBacklogged) {
       sender.isBacklogged = true
+      sender.creditMs = QUANTUM_MS
+      this.#ready.push(sender)
     }
-    backlog.queues.add(queue, queue.trafficClass)
+    sender.queues.add(queue, queue.trafficClass)
   }
 
   /** Gives the queue that is being served the class of its message, in place of the one that the sender chose. */
@@ -127,20 +76,18 @@ export class DeliveryLoop {
   run(): void {
     if (this.#isYielding || this.#ready.length === 0) return
     let now = this.#options.host.elapsed()
-    for (let backlog = this.#ready.first; backlog !== undefined && !this.#isClosed; backlog = this.#ready.first) {
-      if (backlog.queues.isEmpty) {
-        this.#backlogs.delete(backlog.sender)
-        backlog.sender.isBacklogged = false
-      } else if (this.#spentMs >= BUDGET_MS) return this.#yield()
+    for (let sender = this.#ready.first; sender !== undefined && !this.#isClosed; sender = this.#ready.first) {
+      if (sender.queues.isEmpty) sender.isBacklogged = false
+      else if (this.#spentMs >= BUDGET_MS) return this.#yield()
       else if ((this.#total?.level(now) ?? 1) <= 0) return this.#waitForTokens()
-      else if ((backlog.sender.messageBucket?.level(now) ?? 1) <= 0) {
-        this.#throttled.push(backlog)
+      else if ((sender.messageBucket?.level(now) ?? 1) <= 0) {
+        this.#throttled.push(sender)
         this.#waitForTokens()
-      } else if (backlog.creditMs <= 0) {
-        backlog.creditMs += QUANTUM_MS
-        this.#ready.push(backlog)
+      } else if (sender.creditMs <= 0) {
+        sender.creditMs += QUANTUM_MS
+        this.#ready.push(sender)
       } else {
-        now = this.#serve(backlog, now)
+        now = this.#serve(sender, now)
         continue
       }
       this.#ready.shift()
@@ -153,8 +100,8 @@ export class DeliveryLoop {
   }
 
   /** Delivers a sender's messages until its credit is used up, or one under a rate limit. Returns the time. */
-  #serve(backlog: Backlog, startedAt: number): number {
-    const { sender, queues } = backlog
+  #serve(sender: Sender, startedAt: number): number {
+    const { queues } = sender
     const isMetered = this.#total !== undefined || sender.messageBucket !== undefined
     let before = startedAt
     let stride = 1
@@ -172,11 +119,11 @@ export class DeliveryLoop {
       this.#spentMs += ms
       if (!this.#isRequested) busyMs += ms
       this.#isRequested = false
-      backlog.creditMs -= Math.max(Math.min(ms, MAX_CHARGE_MS), tokens * (isMetered ? QUANTUM_MS : MIN_MESSAGE_MS))
+      sender.creditMs -= Math.max(Math.min(ms, MAX_CHARGE_MS), tokens * (isMetered ? QUANTUM_MS : MIN_MESSAGE_MS))
       stride = ms < FAST_MS ? FAST_STRIDE : 1
       before = now
       if (isMetered) break
-    } while (backlog.creditMs > 0 && !queues.isEmpty && !this.#isClosed)
+    } while (sender.creditMs > 0 && !queues.isEmpty && !this.#isClosed)
     this.#serving = undefined
     this.#control.charge(sender, busyMs, before)
     return before
@@ -188,7 +135,7 @@ export class DeliveryLoop {
     this.#isWaitingForTokens = true
     this.#options.host.schedule(THROTTLE_MS, () => {
       this.#isWaitingForTokens = false
-      for (const backlog of this.#throttled.splice(0)) this.#ready.push(backlog)
+      for (const sender of this.#throttled.splice(0)) this.#ready.push(sender)
       this.run()
     })
   }

@@ -4,6 +4,7 @@ import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import type { Envelope } from '../core/protocol.ts'
 import type { Backpressure } from './backpressure.ts'
+import { ClassScheduler } from './class-scheduler.ts'
 import {
   CLASSES,
   classOf,
@@ -17,7 +18,6 @@ import {
   writeUint,
 } from './frames.ts'
 import type { SendBudget } from './memory-budgets.ts'
-import { ClassScheduler } from './scheduler.ts'
 
 /** Senders wait while a queue holds more than this. */
 const HIGH_WATER_BYTES = 256 * 1024

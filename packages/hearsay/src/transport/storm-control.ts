@@ -1,5 +1,6 @@
 import { TokenBucket } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
+import { ClassScheduler, type DeliveryQueue } from './class-scheduler.ts'
 import type { DropLog } from './drop-log.ts'
 import { typeName } from './message-counts.ts'
 import type { Finding, TransportOptions } from './ports.ts'
@@ -33,6 +34,9 @@ export class Sender extends Usage {
   packetMs = 0
   /** Whether the sender has messages in the delivery loop. */
   isBacklogged = false
+  /** The time that is left of its turn in that loop. */
+  creditMs = 0
+  readonly queues: ClassScheduler<DeliveryQueue> = new ClassScheduler()
   readonly name: string
   readonly messageBucket: TokenBucket | undefined
   readonly packetBucket: TokenBucket | undefined

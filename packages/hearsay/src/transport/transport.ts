@@ -98,6 +98,10 @@ const LENGTH_PLACEHOLDER = new Uint8Array(5)
 const slab = new Slab()
 const counter = new ByteCounter()
 let scratch = new MsgpackWriter()
+/** The buffer that a large message has taken over. It is used again once no queue holds that message. */
+let lent: { readonly writer: MsgpackWriter; readonly to: Outgoing } | undefined
+/** The largest message whose buffer is used again. Fresh buffers of this size make V8 collect the whole heap. */
+const MAX_REUSED_BYTES = 2 * 2 ** 20
 
 /**
  * Moves a node's messages over a host's network. memberlist's and Serf's messages use their own datagrams and streams.
@@ -349,6 +353,7 @@ export class NodeTransport {
   }
 
   #encode(message: Envelope): Outgoing {
+    if (lent?.to.queues === 0) [scratch, lent] = [lent.writer, undefined]
     scratch.truncate(0)
     scratch.raw(LENGTH_PLACEHOLDER)
     writeMessage(scratch, message.protocol, message.message, this.#addresses)
@@ -358,12 +363,18 @@ export class NodeTransport {
     // a large message takes over the scratch buffer, which saves a copy and keeps that buffer small
     const isLarge = size > WINDOW_BYTES
     const bytes = isLarge ? encoded : slab.copy(encoded)
-    if (isLarge) {
-      scratch = new MsgpackWriter()
-      this.#context.host.afterCallback(() => (this.#lastEncoded = undefined)) // the cache must not keep it alive
-    }
-    this.#lastEncoded = { message, queue: queueOf(message), size, bytes, queues: 0 }
-    return this.#lastEncoded
+    const outgoing = (this.#lastEncoded = { message, queue: queueOf(message), size, bytes, queues: 0 })
+    if (isLarge) this.#lendScratch(outgoing)
+    return outgoing
+  }
+
+  #lendScratch(to: Outgoing): void {
+    const writer = scratch
+    scratch = new MsgpackWriter()
+    this.#context.host.afterCallback(() => {
+      this.#lastEncoded = undefined // the cache must neither keep the buffer alive, nor send it after its reuse
+      if (to.size <= MAX_REUSED_BYTES) lent = { writer, to }
+    })
   }
 
   /** A packet that is too large for the path is split. A single message then uses the connection, if the peer has one. */

@@ -2,7 +2,6 @@ import { Fifo, VarintReader } from 'hearsay-common'
 import { unpackTraceContext } from '../../core/trace-context.ts'
 import type { Host } from '../../host/host.ts'
 import type { Reputation } from '../reputation/index.ts'
-import { messageIdPrefix } from './message-id.ts'
 import type { BatchEvent as TopicBatchEvent } from './protocol/events.ts'
 import type { TopicGap } from './topic-api.ts'
 import type { Subscription } from './topic.ts'
@@ -97,24 +96,24 @@ export class Dispatcher {
   #deliver(delivery: Delivery, endsAt: number): boolean {
     const { event, reader } = delivery
     const { stream, batch, hops, isNew, isInOrder } = event
-    const { topic, name: from } = stream
-    const prefix = messageIdPrefix(stream.id)
+    const { topic, name: from, idPrefix } = stream
     const at = this.#host.wallClock()
     const { subscriptions } = this // a listener may change them
-    const recipients = subscriptions.filter(
-      (subscription) =>
-        (subscription.order === 'none' ? isNew : isInOrder) &&
-        (event.at === undefined || subscription.accepts(stream, event.at)),
-    )
-    const isAcknowledged = isInOrder && hops !== 0
+    const recipients: Subscription[] = []
     // a message counts toward its publisher's window for as long as it is being validated
-    const queue = subscriptions.find((subscription) => subscription.queue !== undefined)?.queue
+    let queue: Subscription['queue']
+    for (const subscription of subscriptions) {
+      queue ??= subscription.queue
+      const isDue = subscription.order === 'none' ? isNew : isInOrder
+      if (isDue && (event.at === undefined || subscription.accepts(stream, event.at))) recipients.push(subscription)
+    }
+    const isAcknowledged = isInOrder && hops !== 0
     do {
       const sequence = batch.first + delivery.count++
       const payload = reader.take(reader.next()) as Uint8Array
       const traceContext =
         batch.traces && unpackTraceContext(batch.traces.find((one) => one.sequence === sequence)?.context)
-      const message = { id: prefix + sequence, topic, payload, from, sequence, hops, at, traceContext }
+      const message = { id: idPrefix + sequence, topic, payload, from, sequence, hops, at, traceContext }
       if (!this.#reputation.isQuarantined(from)) for (const subscription of recipients) subscription.deliver(message)
       else for (const each of recipients) each.emitGap({ topic, reason: 'quarantined', from, sequence, missed: 1 })
       if (isAcknowledged) queue?.after(from, this.#onConsumed.bind(undefined, event, delivery.count))

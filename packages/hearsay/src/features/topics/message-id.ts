@@ -1,18 +1,5 @@
-import { badOption, BoundedMap } from 'hearsay-common'
+import { badOption } from 'hearsay-common'
 import type { MessageId } from './protocol/tracing/arrival-log.ts'
-
-/** Caches the hexadecimal origin, which is the slowest part of formatting an id. */
-const prefixes = new BoundedMap<number, string>(1024)
-
-/** Returns the start of a stream's message ids, which have the form `<origin in hex>-<sequence>`. */
-export function messageIdPrefix(origin: number): string {
-  let prefix = prefixes.get(origin)
-  if (prefix === undefined) {
-    prefix = `${origin.toString(16).padStart(12, '0')}-`
-    prefixes.set(origin, prefix)
-  }
-  return prefix
-}
 
 /**
  * Parses a message id.

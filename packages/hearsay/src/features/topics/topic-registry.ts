@@ -12,7 +12,6 @@ import { type Reputation, reputation } from '../reputation/index.ts'
 import { Backpressure } from './backpressure.ts'
 import { confirmers } from './confirmer.ts'
 import { Dispatcher } from './dispatcher.ts'
-import { messageIdPrefix } from './message-id.ts'
 import type { BatchEvent as TopicBatchEvent, TopicEvent } from './protocol/events.ts'
 import { MAX_PAYLOAD_BYTES, MAX_SUBSCRIPTIONS, TOPIC_TAGS } from './protocol/messages.ts'
 import type { RetentionOptions } from './protocol/options.ts'
@@ -282,8 +281,7 @@ export class TopicRegistry implements TopicHost {
     this.#turn.count()
     return this.#context.run(() => {
       const isWanted = this.#dispatchers.get(topic)?.subscriptions.some(({ includesOwn }) => includesOwn) === true
-      const { id, sequence } = publisher.publish(topic, payload, mode, isWanted, trace)
-      return { id: messageIdPrefix(id) + sequence, sequence, sentTo: publisher.subscriberCount(topic) }
+      return publisher.publish(topic, payload, mode, isWanted, trace)
     })
   }
 

@@ -49,11 +49,14 @@ describe('node.trace', () => {
 
   it('counts the copy that was held up on a broken path', async () => {
     const net = virtualNetwork()
-    const [a, b] = await subscribers(net)
-    await published(net, a)
+    const [a, b, c] = (await createJoinedCluster(net, 3)) as NodeTriple
+    for (const node of [a, b, c]) node.topic('orders', { order: 'causal' }).on('message', () => {})
+    for (const node of [a, c]) await published(net, node)
     const heal = net.partition([a], [b])
     const { id } = await a.topic('orders').publish('x')
-    await net.until(() => b.stats().broadcasts?.delivered === 2)
+    await net.advance(10)
+    await c.topic('orders').publish('depends on x, so b fetches x from c')
+    await net.until(() => b.stats().broadcasts?.delivered === 4)
     heal()
     await net.advance(5000)
     const { arrivals } = await trace(net, a, id)

@@ -1,5 +1,6 @@
 import { hashText, type Slab, varintLength, VarintReader, writeVarint } from 'hearsay-common'
 import { MAX_SIGNATURE_BYTES } from '../../../core/signatures.ts'
+import type { StreamInfo } from './events.ts'
 import type { Batch } from './messages.ts'
 
 /** A publisher waits while a subscriber has not acknowledged this much, as measured by {@link costOf}. */
@@ -32,11 +33,11 @@ export function tailOf(batch: Batch, sequence: number): Batch {
   return { first: first + skipped, count: count - skipped, after, payloads: payloads.subarray(reader.at), traces }
 }
 
-/** Encodes the `payloads` of a batch, in a buffer of its own unless a slab is given. */
-export function joinPayloads(payloads: readonly Uint8Array[], slab?: Slab): Uint8Array {
+/** Encodes the `payloads` of a batch, in a buffer of its own unless an allocator is given. */
+export function joinPayloads(payloads: readonly Uint8Array[], memory?: Pick<Slab, 'allocate'>): Uint8Array {
   let size = 0
   for (const { length } of payloads) size += varintLength(length) + length
-  const joined = slab?.allocate(size) ?? new Uint8Array(size)
+  const joined = memory?.allocate(size) ?? new Uint8Array(size)
   let at = 0
   for (const payload of payloads) {
     at = writeVarint(payload.length, joined, at)
@@ -54,8 +55,9 @@ export function isWellFormed({ first, count, payloads, signature }: Batch): bool
   return reader.isAtEnd
 }
 
-/** Returns a 48-bit id for a publisher's stream on a topic. Best-effort messages form a stream of their own. */
-export function streamId(publisher: number, topic: string, isBestEffort: boolean): number {
+/** Describes a publisher's stream on a topic, with a 48-bit id. Best-effort messages form a stream of their own. */
+export function streamInfo(publisher: number, name: string, topic: string, isBestEffort: boolean): StreamInfo {
   const key = `${publisher} ${isBestEffort} ${topic}`
-  return (hashText(key) >>> 0) * 0x10000 + (hashText(`${topic} ${key}`) >>> 16)
+  const id = (hashText(key) >>> 0) * 0x10000 + (hashText(`${topic} ${key}`) >>> 16)
+  return { topic, publisher, name, id, idPrefix: `${id.toString(16).padStart(12, '0')}-`, isBestEffort }
 }

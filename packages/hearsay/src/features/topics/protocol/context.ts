@@ -10,6 +10,9 @@ import type { Router, TopicPeers } from './router.ts'
 /** The interval at which unfinished work is checked. Timeouts are counted in these ticks. */
 export const TICK_MS = 250
 
+/** The kinds of the layer's timers. */
+export const TIMER = { tick: 0, announce: 1, expire: 2, evict: 3, ack: 4 } as const
+
 /** The topic layer's interface to its node. */
 export interface TopicNode {
   readonly name: string

@@ -7,8 +7,9 @@ export interface StreamInfo {
   readonly publisher: number
   /** The publisher's name. */
   readonly name: string
-  /** The first part of the messages' ids. */
   readonly id: number
+  /** The id in hexadecimal and a hyphen. A message's id is this, followed by its sequence number. */
+  readonly idPrefix: string
   readonly isBestEffort?: boolean
 }
 
@@ -22,8 +23,8 @@ export interface BatchEvent {
   readonly batch: Batch
   /** 0 for this node's own message, and undefined for a retransmission. */
   readonly hops: number | undefined
-  /** No earlier than the time of publication, on `TopicNode.clock`. Omitted if the batch is new this instant. */
-  readonly at?: number
+  /** No earlier than the time of publication, on `TopicNode.clock`. Undefined if the batch is new this instant. */
+  readonly at: number | undefined
   readonly isNew: boolean
   /** Whether every message that must precede the batch has been emitted or reported as a gap. */
   readonly isInOrder: boolean

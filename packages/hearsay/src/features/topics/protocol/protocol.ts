@@ -16,7 +16,9 @@ import { PACKED_TRACE_CONTEXT } from '../../../core/trace-context.ts'
 import type { TopicEvent } from './events.ts'
 import {
   BATCH_MESSAGES,
+  type Data,
   type Departures,
+  type Dependency,
   type DirectMessage,
   MAX_ACKS,
   MAX_DEPARTURES,
@@ -26,6 +28,7 @@ import {
   MAX_PAYLOAD_BYTES,
   MAX_SUBSCRIPTIONS,
   MAX_TOPIC_BYTES,
+  type MessageTrace,
   TOPIC_TAGS,
   type TopicProtocolMessage,
   type TracedData,
@@ -44,19 +47,52 @@ const KIND: Field<Departures['kind']> = {
   read: (reader) => KINDS[reader.byte()] ?? invalid('unknown kind of departures'),
 }
 
-const DATA_FIELDS = {
-  publisher: UINT,
-  topic: TOPIC,
-  isBestEffort: FLAG,
-  hops: UINT,
-  ageMs: UINT,
-  forward: list(PEER, MAX_FORWARD),
-  first: UINT,
-  count: UINT,
-  after: list(record({ publisher: UINT, sequence: UINT, receivedAt: optional(UINT) }), MAX_DEPENDENCIES),
-  payloads: BYTES,
-  sentAt: optional(UINT),
-  signature: optional(BYTES),
+const FORWARD = list(PEER, MAX_FORWARD)
+const AFTER = list(
+  record<Dependency>({ publisher: UINT, sequence: UINT, receivedAt: optional(UINT) }),
+  MAX_DEPENDENCIES,
+)
+const SENT_AT = optional(UINT)
+const SIGNATURE = optional(BYTES)
+const TRACES = list(record<MessageTrace>({ sequence: UINT, context: PACKED_TRACE_CONTEXT }), BATCH_MESSAGES)
+
+/** Written out, unlike the other records, so that every batch is an object of one shape, which V8 reads faster. */
+function dataCodec<M extends Data | TracedData>(tag: M['tag']): Field<Omit<M, 'tag'>> {
+  const isTraced = tag === TOPIC_TAGS.tracedData
+  const codec: Field<Omit<Data, 'tag'>> = {
+    write(sink, data, addresses) {
+      UINT.write(sink, data.publisher, addresses)
+      TOPIC.write(sink, data.topic, addresses)
+      FLAG.write(sink, data.isBestEffort, addresses)
+      UINT.write(sink, data.hops, addresses)
+      UINT.write(sink, data.ageMs, addresses)
+      FORWARD.write(sink, data.forward, addresses)
+      UINT.write(sink, data.first, addresses)
+      UINT.write(sink, data.count, addresses)
+      AFTER.write(sink, data.after, addresses)
+      BYTES.write(sink, data.payloads, addresses)
+      SENT_AT.write(sink, data.sentAt, addresses)
+      SIGNATURE.write(sink, data.signature, addresses)
+      if (isTraced) TRACES.write(sink, data.traces ?? [], addresses)
+    },
+    read: (reader, addresses) => ({
+      tag,
+      publisher: UINT.read(reader, addresses),
+      topic: TOPIC.read(reader, addresses),
+      isBestEffort: FLAG.read(reader, addresses),
+      hops: UINT.read(reader, addresses),
+      ageMs: UINT.read(reader, addresses),
+      forward: FORWARD.read(reader, addresses),
+      first: UINT.read(reader, addresses),
+      count: UINT.read(reader, addresses),
+      after: AFTER.read(reader, addresses),
+      payloads: BYTES.read(reader, addresses),
+      sentAt: SENT_AT.read(reader, addresses),
+      signature: SIGNATURE.read(reader, addresses),
+      traces: isTraced ? TRACES.read(reader, addresses) : undefined,
+    }),
+  }
+  return codec as Field<Omit<M, 'tag'>>
 }
 
 const DIRECT_CODECS: Codecs<DirectMessage | TracedData> = {
@@ -78,11 +114,8 @@ const DIRECT_CODECS: Codecs<DirectMessage | TracedData> = {
     added: TOPICS,
     removed: TOPICS,
   }),
-  [TOPIC_TAGS.data]: record(DATA_FIELDS),
-  [TOPIC_TAGS.tracedData]: record({
-    ...DATA_FIELDS,
-    traces: list(record({ sequence: UINT, context: PACKED_TRACE_CONTEXT }), BATCH_MESSAGES),
-  }),
+  [TOPIC_TAGS.data]: dataCodec<Data>(TOPIC_TAGS.data),
+  [TOPIC_TAGS.tracedData]: dataCodec<TracedData>(TOPIC_TAGS.tracedData),
   [TOPIC_TAGS.ack]: record({
     publisher: UINT,
     streams: list(record({ topic: TOPIC, sequence: UINT, received: UINT }), MAX_ACKS),

@@ -1,6 +1,6 @@
 import { Slab } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
-import { costOf, joinPayloads, MESSAGE_COST, streamId, WINDOW } from './batch.ts'
+import { costOf, joinPayloads, MESSAGE_COST, streamInfo, WINDOW } from './batch.ts'
 import { isRetryDue, TICK_MS, type TopicContext } from './context.ts'
 import type { StreamInfo } from './events.ts'
 import {
@@ -88,6 +88,7 @@ interface Cursor {
 interface Received {
   dependenciesOf(topic: string): readonly Dependency[]
   activePublishers(topic: string, withinMs: number): number
+  onSending(recipients: readonly PeerId[]): void
 }
 
 /** The recipients of a stream's batches. */
@@ -225,7 +226,7 @@ export class Publisher {
   /**
    * Adds a message to its stream's next batch. The payload is copied.
    * @param isSubscribed - Whether to emit the message for this node's own subscribers.
-   * @returns The id of the stream, and the message's sequence number.
+   * @returns The message's id and sequence number, and the number of its subscribers.
    */
   publish(
     topic: string,
@@ -233,7 +234,7 @@ export class Publisher {
     mode: PublishMode,
     isSubscribed: boolean,
     traceContext?: string,
-  ): { id: number; sequence: number } {
+  ): { id: string; sequence: number; sentTo: number } {
     const { counters, env } = this.#context
     const outbox = this.#outbox(topic, mode === 'best-effort')
     const isFull = outbox.bytes + payload.length >= BATCH_BYTES
@@ -259,9 +260,9 @@ export class Publisher {
         payloads: joinPayloads([payload], slab),
         traces: trace && [trace],
       }
-      env.emit({ type: 'batch', stream: outbox, batch, hops: 0, isNew: true, isInOrder: true })
+      env.emit({ type: 'batch', stream: outbox, batch, hops: 0, at: undefined, isNew: true, isInOrder: true })
     }
-    return { id: outbox.id, sequence }
+    return { id: outbox.idPrefix + sequence, sequence, sentTo: this.#subscribers.get(topic)?.size ?? 0 }
   }
 
   /** Sends all batches. */
@@ -277,11 +278,6 @@ export class Publisher {
   /** Returns the number of messages that this node has published on a topic. */
   publishedOn(topic: string): number {
     return this.#streams.get(topic)?.published ?? 0
-  }
-
-  /** Returns the number of other members that are known to subscribe to a topic. */
-  subscriberCount(topic: string): number {
-    return this.#subscribers.get(topic)?.size ?? 0
   }
 
   /** Returns whether a subscriber that is making progress, or has yet to be discovered, is a full window behind. */
@@ -424,19 +420,8 @@ export class Publisher {
     const known = isBestEffort ? stream.bestEffort : stream.reliable
     if (known !== undefined) return known
     const { publisher, name, log } = stream
-    const id = streamId(publisher, topic, isBestEffort)
-    const outbox = {
-      stream,
-      topic,
-      publisher,
-      name,
-      id,
-      isBestEffort,
-      payloads: [],
-      traces: undefined,
-      bytes: 0,
-      isCausal: false,
-    }
+    const info = streamInfo(publisher, name, topic, isBestEffort)
+    const outbox = { ...info, isBestEffort, stream, payloads: [], traces: undefined, bytes: 0, isCausal: false }
     if (isBestEffort) {
       this.discover()
       return (stream.bestEffort = { ...outbox, sequence: this.#evictedSequence })
@@ -514,8 +499,9 @@ export class Publisher {
       first: outbox.sequence - payloads.length + 1,
       count: payloads.length,
       after: outbox.isCausal ? this.#received.dependenciesOf(topic) : [],
-      payloads: joinPayloads(payloads),
+      payloads: joinPayloads(payloads, isBestEffort ? slab : stream.log),
       sentAt: Math.floor(now),
+      signature: undefined,
       traces: outbox.traces,
     }
     if (signatures !== undefined) data = { ...data, signature: signatures.signStatement(statementOf(signatures, data)) }
@@ -542,6 +528,7 @@ export class Publisher {
       this.#discovery.cost += costOf(data)
       if (sent.get(topic)?.push(data) === undefined) sent.set(topic, [data])
     }
+    if (!hasHub && active.length > 0 && active.length <= FANOUT) this.#received.onSending(active)
     if (hasHub) router.send(active[0] as PeerId, { ...data, forward: active.slice(1) }, 'connection')
     else router.multicast(active, data)
     for (const peer of direct) router.send(peer, data, 'connection')

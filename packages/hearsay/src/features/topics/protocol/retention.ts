@@ -10,6 +10,11 @@ const DEPENDENCY_BYTES = 48
 /** Eviction frees a sixteenth of the budget at a time, because it has to compare all topics. */
 const EVICTION_TARGET = 15 / 16
 
+/** Batches share buffers of up to this size, and of up to this share of their log, which limits the unused part. */
+const SHARED = { bytes: 65_536, share: 1 / 8 }
+const NO_BYTES = new Uint8Array(0)
+const NO_DEPENDENCIES: Batch['after'] = []
+
 /** A batch in a {@link BatchLog}. */
 export interface RetainedBatch extends Batch {
   /** No earlier than the time of publication, on this node's clock. */
@@ -35,6 +40,10 @@ export class BatchLog {
   bytes = 0
   /** The total cost of all batches that were ever appended. */
   cost = 0
+  /** The last sequence number. */
+  head: number
+  /** No earlier than the time of the last message. */
+  at: number
   /** The last response to each peer, which is not repeated while it may still be in flight. */
   responses: Map<PeerId, { readonly first: number; readonly until: number }> | undefined
   #batches: (RetainedBatch | undefined)[] = []
@@ -42,6 +51,9 @@ export class BatchLog {
   #oldest = 0
   #dropped: StreamSummary
   #hasDropped = false
+  /** The buffer that {@link allocate} is filling, and how much of it is in use. */
+  #buffer = NO_BYTES
+  #filled = 0
   /** The time of the stream's first message, if the log has seen it. */
   #startedAt = Number.NEGATIVE_INFINITY
 
@@ -49,6 +61,8 @@ export class BatchLog {
   constructor(topic: string, before: StreamSummary = { head: 0, at: Number.NEGATIVE_INFINITY }) {
     this.topic = topic
     this.#dropped = before
+    this.head = before.head
+    this.at = before.at
   }
 
   get oldest(): RetainedBatch | undefined {
@@ -58,16 +72,6 @@ export class BatchLog {
   /** The first sequence number that is retained, or `head + 1`. */
   get first(): number {
     return this.#dropped.head + 1
-  }
-
-  get head(): number {
-    const newest = this.#batches.at(-1)
-    return newest === undefined ? this.#dropped.head : lastOf(newest)
-  }
-
-  /** No earlier than the time of the last message. */
-  get at(): number {
-    return (this.#batches.at(-1) ?? this.#dropped).at
   }
 
   /** Returns whether the messages before `first` were never in this log, and may be more recent than `time`. */
@@ -95,14 +99,32 @@ export class BatchLog {
     return this.#batches[this.#search((batch) => lastOf(batch) >= sequence)]
   }
 
-  /** @internal Use {@link Retention.append}. */
-  append({ first, count, after, payloads, sentAt, signature, traces }: Batch, time: number, tree?: Tree): void {
+  /** Returns memory for the payloads of the next batch. A buffer for each would cost more than a small batch. */
+  allocate(length: number): Uint8Array {
+    if (this.#filled + length > this.#buffer.length) {
+      const size = Math.min(SHARED.bytes, Math.floor(this.bytes * SHARED.share))
+      if (size < 8 * length) return new Uint8Array(length)
+      this.#buffer = new Uint8Array(size)
+      this.#filled = 0
+    }
+    return this.#buffer.subarray(this.#filled, (this.#filled += length))
+  }
+
+  /** @internal Use {@link Retention.append}. Returns the memory that the batch uses. */
+  append(source: Batch, payloads: Uint8Array, time: number, tree: Tree | undefined): number {
+    const { first, count, sentAt, traces } = source
+    const after = source.after.length === 0 ? NO_DEPENDENCIES : source.after
+    const signature = source.signature?.slice() // it may be a view of a larger buffer
     const at = Math.max(time, this.at)
     const batch = { first, count, after, payloads, sentAt, signature, traces, at, offset: this.cost, tree }
-    if (first === 1) this.#startedAt = batch.at
+    const size = sizeOf(batch)
+    if (first === 1) this.#startedAt = at
     this.#batches.push(batch)
-    this.bytes += sizeOf(batch)
+    this.head = lastOf(batch)
+    this.at = at
+    this.bytes += size
     this.cost += costOf(batch)
+    return size
   }
 
   /** @internal Use {@link Retention}. */
@@ -116,6 +138,7 @@ export class BatchLog {
     this.#batches = this.#batches.slice(this.#oldest)
     this.#oldest = 0
     this.responses = undefined
+    this.#buffer = NO_BYTES
   }
 
   /** Returns the index of the first batch that satisfies a monotonic condition. */
@@ -145,11 +168,10 @@ export class Retention {
     return this.#bytes
   }
 
-  /** Appends the batch that follows a log's head. The log keeps a reference to its payloads. */
-  append(log: BatchLog, batch: Batch, at: number, tree?: Tree): void {
+  /** Appends the batch that follows a log's head. The log keeps a reference to `payloads`, in place of the batch's own. */
+  append(log: BatchLog, batch: Batch, at: number, tree?: Tree, payloads: Uint8Array = batch.payloads): void {
     if (log.bytes === 0) this.#logs.add(log)
-    log.append(batch, at, tree)
-    this.#bytes += sizeOf(batch)
+    this.#bytes += log.append(batch, payloads, at, tree)
     if (this.#bytes > this.#options.maxRetainedBytes) this.#evict()
   }
 

@@ -69,7 +69,8 @@ export class Router {
     const route = this.#routes.get(to)
     if (route !== undefined && route.until > now) this.#routes.set(to, { ...route, until: now })
     this.send(to, message, 'connection')
-    if (!this.#hasDetours) return
+    // the transport relays a broken link itself, unless the member is too old for that, and can tell it from a slow peer
+    if (!this.#hasDetours || this.#peers.versionOf?.(to) === 2) return
     const via = this.#peers.sample(2).find((peer) => peer !== to)
     const isRepeated = route !== undefined && now - route.until < 2 * ROUTE_MS.first
     if (via !== undefined) this.#relay(via, to, message, isRepeated ? ROUTE_MS.repeated : ROUTE_MS.first)

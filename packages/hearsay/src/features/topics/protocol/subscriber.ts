@@ -1,7 +1,7 @@
 import { SequenceWindow } from 'hearsay-common'
-import type { PeerId } from '../../../core/env.ts'
-import { costOf, isWellFormed, lastOf, streamId, tailOf, WINDOW } from './batch.ts'
-import { isRetryDue, TICK_MS, type TopicContext } from './context.ts'
+import type { PeerId, TimerId } from '../../../core/env.ts'
+import { costOf, isWellFormed, lastOf, streamInfo, tailOf, WINDOW } from './batch.ts'
+import { isRetryDue, TICK_MS, TIMER, type TopicContext } from './context.ts'
 import type { DropEvent, GapEvent, StreamInfo } from './events.ts'
 import {
   type Batch,
@@ -30,8 +30,8 @@ const MAX_STEP = 0x100_0000
 const MAX_EARLY_MS = 500
 /** Without signatures, a batch counts as published no more than this far ahead of its publisher's estimated clock. */
 const MAX_FUTURE_MS = 1000
-/** Acknowledgments are sent every this many ticks. */
-const ACK_TICKS = 2
+/** An acknowledgment waits for at most `maxMs`. After `minMs`, it joins the next batch that this node publishes. */
+const ACK_DELAY = { minMs: 350, maxMs: 500 }
 /** After this many ticks without progress, missing messages are requested from other members too. */
 const REROUTE_TICKS = 4
 /** For how many ticks, and from how many members at a time, the messages of a departed publisher are sought. */
@@ -54,7 +54,7 @@ interface Subscription {
   readonly blocked: Set<Stream>
   /** When a batch was last released without its dependencies, because they had not arrived in time. */
   timedOutAt: number
-  bestEffort?: WeakMap<RemotePublisher, ReplayWindow>
+  bestEffort?: WeakMap<RemotePublisher, { readonly stream: StreamInfo; readonly window: ReplayWindow }>
 }
 
 /** A batch that has arrived, but has not been released in order. */
@@ -69,6 +69,7 @@ class Stream implements StreamInfo {
   readonly subscription: Subscription
   readonly source: RemotePublisher
   readonly id: number
+  readonly idPrefix: string
   /** Its head is the last message that was released or reported lost. Undefined until the stream's start is known. */
   log: BatchLog | undefined
   /** Until the start is known: the last message that another subscriber has, if that precedes the subscription. */
@@ -105,7 +106,9 @@ class Stream implements StreamInfo {
   constructor(subscription: Subscription, source: RemotePublisher) {
     this.subscription = subscription
     this.source = source
-    this.id = streamId(source.instance, subscription.topic, false)
+    const { id, idPrefix } = streamInfo(source.instance, '', subscription.topic, false)
+    this.id = id
+    this.idPrefix = idPrefix
   }
 
   get topic(): string {
@@ -176,6 +179,8 @@ export class Subscriber implements PublisherListener {
   /** The part of `#buffered` that waits for earlier messages, which a publisher can withhold for ever. */
   #pendingCost = 0
   #ticks = 0
+  /** The timer that sends the acknowledgments, and when it was set. */
+  #ackTimer: { readonly id: TimerId; readonly setAt: number } | undefined
 
   constructor(context: TopicContext) {
     this.#context = context
@@ -266,7 +271,7 @@ export class Subscriber implements PublisherListener {
     const position = stream.log?.head ?? 0
     // a forged number can leave the stream in the middle of a real batch
     const unseen = lastOf(data) > position ? tailOf(data, position) : undefined
-    if (unseen === undefined || stream.pending.has(unseen.first)) {
+    if (unseen === undefined || (stream.pending.size > 0 && stream.pending.has(unseen.first))) {
       counters.duplicates += data.count
       tracer.onDuplicate(stream.id, data)
       return this.#ackLater(stream)
@@ -281,10 +286,17 @@ export class Subscriber implements PublisherListener {
       const hops = isLive ? data.hops : undefined
       // a false age would hide the batch from the handles that were opened since
       const at = clock() - (isDirect || signatures === undefined ? data.ageMs : 0)
-      stream.pending.set(first, { first, count, after, payloads, sentAt, signature, traces, at, hops, isNew: true })
+      const batch = { first, count, after, payloads, sentAt, signature, traces, at, hops, isNew: true }
       if (!isDirect) this.#forward(data)
-      this.#addPending(stream, costOf(unseen))
       tracer.onArrival(stream.id, data, from, hops)
+      // the usual case: the next batch of a stream that waits for nothing
+      const isNext = first - 1 === stream.log?.head && stream.pending.size + after.length === 0
+      if (isNext && subscription.blocked.size === 0) {
+        this.#releaseBatch(stream, batch)
+        return this.#track(stream)
+      }
+      stream.pending.set(first, batch)
+      this.#addPending(stream, costOf(batch))
     } else this.#drop('ERR_OVERLOADED') // it is requested again when there is room
     this.#advance(stream)
     const batch = stream.pending.get(first)
@@ -352,13 +364,25 @@ export class Subscriber implements PublisherListener {
     respond(this.#context, from, held, request)
   }
 
-  /** Sends acknowledgments and requests, and reports gaps that are due. Returns whether there is still work to do. */
+  /** Sends the acknowledgments that are almost due, because a batch is about to be written to these members. */
+  onSending(recipients: readonly PeerId[]): void {
+    const { env } = this.#context
+    if (this.#ackTimer === undefined || env.now() - this.#ackTimer.setAt < ACK_DELAY.minMs) return
+    env.clearTimer(this.#ackTimer.id)
+    this.#ackAll(recipients)
+  }
+
+  onAckTimer(): void {
+    this.#ackAll([])
+  }
+
+  /** Sends requests, and reports gaps that are due. Returns whether there is still work to do. */
   tick(): boolean {
-    if (++this.#ticks % ACK_TICKS === 0) this.#ackAll()
+    this.#ticks++
     for (const stream of this.#incomplete) this.#repair(stream)
     for (const [publisher, ticks] of this.#departures) this.#followDeparture(publisher, ticks)
     const isBusy = [this.publishers.tick(), this.announcer.tick()]
-    return isBusy.includes(true) || this.#unacked.size + this.#incomplete.size + this.#departures.size > 0
+    return isBusy.includes(true) || this.#incomplete.size + this.#departures.size > 0
   }
 
   // PublisherListener implementation
@@ -463,18 +487,19 @@ export class Subscriber implements PublisherListener {
     const { counters, tracer, env, clock, signatures } = this.#context
     const { topic, publisher, hops, sentAt = 0 } = data
     const { name = '', clockOffset = 0 } = source
-    const windows = (subscription.bestEffort ??= new WeakMap())
-    const window = windows.get(source) ?? new ReplayWindow()
-    windows.set(source, window)
+    const streams = (subscription.bestEffort ??= new WeakMap())
+    let known = streams.get(source)
+    if (known === undefined)
+      streams.set(source, (known = { stream: streamInfo(publisher, name, topic, true), window: new ReplayWindow() }))
+    const { stream, window } = known
     const time = signatures === undefined ? Math.min(sentAt, clock() + clockOffset + MAX_FUTURE_MS) : sentAt
     if (!window.add(data.first, time)) return void (counters.duplicates += data.count)
     if (!isDirect) this.#forward(data)
     if (this.#buffered - this.#pendingCost > MAX_BUFFERED.bestEffort) return this.#drop('ERR_OVERLOADED')
-    const stream = { topic, publisher, name, id: streamId(publisher, topic, true), isBestEffort: true }
     this.#buffered += costOf(data)
     counters.delivered += data.count
     tracer.onArrival(stream.id, data, from, hops)
-    env.emit({ type: 'batch', stream, batch: data, hops, isNew: true, isInOrder: true })
+    env.emit({ type: 'batch', stream, batch: data, hops, at: undefined, isNew: true, isInOrder: true })
   }
 
   /** The batch that a stream is waiting for is accepted even if other batches have used up the room. */
@@ -593,40 +618,44 @@ export class Subscriber implements PublisherListener {
 
   /** Releases a stream's consecutive batches, and returns whether there were any. */
   #release(stream: Stream): boolean {
-    const { retention, clock } = this.#context
     const { log, pending, subscription } = stream
     const before = log?.head
     const next = (): PendingBatch | undefined => log && pending.get(log.head + 1)
     for (let batch = next(); batch !== undefined; batch = next()) {
       if (subscription.isCausal && this.#mustWait(stream, batch)) break
-      const cost = costOf(batch)
       subscription.blocked.delete(stream)
-      pending.delete(batch.first)
-      stream.pendingCost -= cost
-      this.#pendingCost -= cost
-      stream.unconsumedCost += cost
-      stream.ticks = 0
-      stream.isExpired = false
-      stream.released = lastOf(batch)
-      stream.releasedAt = clock()
       // a forged batch that begins inside this one would pass for the end of every later hole
-      for (let i = 1; i < batch.count && pending.size > 0; i++) this.#discardPending(stream, batch.first + i)
-      // a copy, because the application may modify the payloads, and they are a view of a larger buffer
-      const copy = { ...batch, payloads: batch.payloads.slice(), signature: batch.signature?.slice() }
-      retention.append(log as BatchLog, copy, batch.at)
-      this.#emit(stream, batch, true)
+      for (let i = 0; i < batch.count && pending.size > 0; i++) this.#discardPending(stream, batch.first + i)
+      this.#releaseBatch(stream, batch)
     }
     this.#track(stream)
     return log?.head !== before
   }
 
+  /** Retains the batch that follows a stream's log, and passes it to the application. */
+  #releaseBatch(stream: Stream, batch: PendingBatch): void {
+    const log = stream.log as BatchLog
+    const cost = costOf(batch)
+    this.#buffered += cost
+    stream.unconsumedCost += cost
+    stream.ticks = 0
+    stream.isExpired = false
+    stream.released = lastOf(batch)
+    stream.releasedAt = this.#context.clock()
+    // the application may modify the payloads, and they are a view of a larger buffer
+    const copy = log.allocate(batch.payloads.length)
+    copy.set(batch.payloads)
+    this.#context.retention.append(log, batch, batch.at, undefined, copy)
+    this.#emit(stream, batch, true)
+  }
+
   /** Keeps a stream under repair for as long as it waits for something. */
   #track(stream: Stream): void {
     const { log, pending } = stream
-    if (stream.needsRequest || (log !== undefined && pending.has(log.head + 1))) {
+    if (stream.needsRequest || (log !== undefined && pending.size > 0 && pending.has(log.head + 1))) {
       this.#incomplete.add(stream)
       this.#context.wake()
-    } else this.#incomplete.delete(stream)
+    } else if (this.#incomplete.size > 0) this.#incomplete.delete(stream)
   }
 
   /** Returns whether a batch has dependencies that have not been released, and starts looking for them. */
@@ -772,17 +801,20 @@ export class Subscriber implements PublisherListener {
   #ackLater(stream: Stream): void {
     if (stream.log === undefined || stream.subscription.streams.get(stream.source) !== stream) return
     this.#unacked.add(stream)
-    this.#context.wake()
+    const { env } = this.#context
+    this.#ackTimer ??= { id: env.setTimer(ACK_DELAY.maxMs, TIMER.ack, 0), setAt: env.now() }
   }
 
-  #ackAll(): void {
+  #ackAll(recipients: readonly PeerId[]): void {
+    this.#ackTimer = undefined
     const byPublisher = new Map<RemotePublisher, Stream[]>()
     for (const stream of this.#unacked) {
       if (byPublisher.get(stream.source)?.push(stream) === undefined) byPublisher.set(stream.source, [stream])
     }
     for (const [publisher, streams] of byPublisher) {
-      // a datagram would cost a signature
-      const channel = streams.some(({ isConnected }) => isConnected) ? 'connection' : 'datagram'
+      // a datagram would cost a packet of its own, or in strict mode a signature
+      const isCheaper = recipients.includes(publisher.peer as PeerId) || streams.some(({ isConnected }) => isConnected)
+      const channel = isCheaper ? 'connection' : 'datagram'
       while (streams.length > 0) this.#ack(publisher, streams.splice(0, MAX_ACKS), channel)
     }
   }

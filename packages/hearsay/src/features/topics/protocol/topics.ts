@@ -2,7 +2,7 @@ import type { Env, PeerId } from '../../../core/env.ts'
 import type { LagEvent, LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { MemberGoneEvent, MemberJoinedEvent } from '../../../core/ports.ts'
-import { TICK_MS, type TopicContext, type TopicCounters, type TopicNode } from './context.ts'
+import { TICK_MS, TIMER, type TopicContext, type TopicCounters, type TopicNode } from './context.ts'
 import type { TopicEvent } from './events.ts'
 import { type DirectMessage, directOf, TOPIC_TAGS, type TopicProtocolMessage } from './messages.ts'
 import type { RetentionOptions } from './options.ts'
@@ -11,7 +11,6 @@ import { Retention } from './retention.ts'
 import { Router } from './router.ts'
 import { Subscriber } from './subscriber.ts'
 
-const TIMER = { tick: 0, announce: 1, expire: 2, evict: 3 } as const
 /** Expired batches are freed this many times per retention period. They are never sent. */
 const EXPIRIES_PER_RETENTION = 8
 /** A node that was paused for less than this cannot have missed the gossip about a departure. */
@@ -27,7 +26,7 @@ export class Topics implements Layer<TopicProtocolMessage> {
   readonly subscriber: Subscriber
   readonly #context: TopicContext
   /** Whether each kind of timer is set. */
-  readonly #isSet = [false, false, false, false]
+  readonly #isSet = Object.values(TIMER).map(() => false)
 
   constructor(env: Env<TopicProtocolMessage, TopicEvent>, node: TopicNode, options: RetentionOptions) {
     const counters = { sent: 0, delivered: 0, duplicates: 0, repaired: 0, lost: 0 }
@@ -65,6 +64,7 @@ export class Topics implements Layer<TopicProtocolMessage> {
     const { retention, options, clock } = this.#context
     this.#isSet[kind] = false
     if (kind === TIMER.announce) this.subscriber.announcer.flush()
+    else if (kind === TIMER.ack) this.subscriber.onAckTimer()
     else if (kind === TIMER.evict) this.publisher.evictIdle()
     else if (kind === TIMER.expire) retention.expire(clock())
     else if ([this.publisher.tick(), this.subscriber.tick()].includes(true)) this.#setTimer(TIMER.tick, TICK_MS)

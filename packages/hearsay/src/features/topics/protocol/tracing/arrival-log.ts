@@ -1,4 +1,3 @@
-import { Column } from 'hearsay-common'
 import type { PeerId } from '../../../../core/env.ts'
 
 /** Identifies a topic message in the cluster. */
@@ -26,61 +25,73 @@ export interface Arrival {
   readonly duplicates: number
 }
 
-/** The capacity of the log, in batches (about 400 KB when full). */
+/** The capacity of the log, in batches (560 KB when full). */
 export const MAX_ARRIVALS = 10_000
 /** Only this many recent entries are searched for a duplicate: duplicates arrive soon, and a flood must be cheap. */
 const MAX_LOOKBACK = 1000
 const REPAIRED = -1
 
-/** A ring buffer of recent arrivals. Stored in columns, because every batch adds a row. */
+/** The cells of a row. */
+const CELL = { origin: 0, first: 1, count: 2, at: 3, from: 4, hops: 5, duplicates: 6 }
+const ROW = 7
+
+/** A ring buffer of recent arrivals. Every batch adds a row, so the rows are numbers in one array. */
 export class ArrivalLog {
-  readonly #origins = new Column((n) => new Float64Array(n))
-  readonly #firsts = new Column((n) => new Float64Array(n))
-  readonly #counts = new Column((n) => new Uint32Array(n))
-  readonly #times = new Column((n) => new Float64Array(n))
-  readonly #from = new Column((n) => new Int32Array(n))
-  readonly #hops = new Column((n) => new Int32Array(n))
-  readonly #duplicates = new Column((n) => new Uint32Array(n))
+  #cells = new Float64Array(0)
+  #size = 0
   #next = 0
 
   add(origin: number, { first, count }: SequenceRange, { at, from, hops }: Omit<Arrival, 'duplicates'>): void {
-    const row = this.#next
-    this.#origins.put(row, origin)
-    this.#firsts.put(row, first)
-    this.#counts.put(row, count)
-    this.#times.put(row, at)
-    this.#from.put(row, from)
-    this.#hops.put(row, Math.min(hops ?? REPAIRED, 0x7fff_ffff))
-    this.#duplicates.put(row, 0)
-    this.#next = (row + 1) % MAX_ARRIVALS
+    const row = ROW * this.#next
+    if (row === this.#cells.length) this.#grow()
+    const cells = this.#cells
+    cells[row + CELL.origin] = origin
+    cells[row + CELL.first] = first
+    cells[row + CELL.count] = count
+    cells[row + CELL.at] = at
+    cells[row + CELL.from] = from
+    cells[row + CELL.hops] = hops ?? REPAIRED
+    cells[row + CELL.duplicates] = 0
+    this.#size = Math.max(this.#size, this.#next + 1)
+    this.#next = (this.#next + 1) % MAX_ARRIVALS
   }
 
   /** Counts another copy of the batch that contains a message. */
   addDuplicate(id: MessageId): void {
     const row = this.#findRow(id, MAX_LOOKBACK)
-    if (row !== undefined) this.#duplicates.set(row, this.#duplicates.get(row) + 1)
+    if (row !== undefined) this.#cells[row + CELL.duplicates] = this.#cell(row, CELL.duplicates) + 1
   }
 
   /** Returns `undefined` if the message has not arrived or has been evicted. */
   find(id: MessageId): Arrival | undefined {
     const row = this.#findRow(id, MAX_ARRIVALS)
     if (row === undefined) return undefined
-    const hops = this.#hops.get(row)
+    const hops = this.#cell(row, CELL.hops)
     return {
-      at: this.#times.get(row),
-      from: this.#from.get(row) as PeerId,
-      hops: hops === REPAIRED ? undefined : hops,
-      duplicates: this.#duplicates.get(row),
+      at: this.#cell(row, CELL.at),
+      from: this.#cell(row, CELL.from) as PeerId,
+      hops: hops === REPAIRED ? undefined : Math.min(hops, 0x7fff_ffff),
+      duplicates: this.#cell(row, CELL.duplicates),
     }
   }
 
   #findRow({ origin, sequence }: MessageId, lookback: number): number | undefined {
-    const size = this.#origins.length
-    for (let back = 1, row = this.#next; back <= Math.min(size, lookback); back++) {
-      row = (row === 0 ? size : row) - 1
-      const index = sequence - this.#firsts.get(row)
-      if (this.#origins.get(row) === origin && index >= 0 && index < this.#counts.get(row)) return row
+    for (let back = 1, index = this.#next; back <= Math.min(this.#size, lookback); back++) {
+      index = (index === 0 ? this.#size : index) - 1
+      const row = ROW * index
+      const offset = sequence - this.#cell(row, CELL.first)
+      if (this.#cell(row, CELL.origin) === origin && offset >= 0 && offset < this.#cell(row, CELL.count)) return row
     }
     return undefined
+  }
+
+  #cell(row: number, cell: number): number {
+    return this.#cells[row + cell] as number
+  }
+
+  #grow(): void {
+    const grown = new Float64Array(ROW * Math.min(MAX_ARRIVALS, 2 * this.#size + 16))
+    grown.set(this.#cells)
+    this.#cells = grown
   }
 }

@@ -1,28 +1,39 @@
 import { connect } from '@nats-io/transport-node'
-import { Redis } from 'ioredis'
+import { Redis, type RedisOptions } from 'ioredis'
 import { createNode } from '../../../packages/hearsay/src/index.ts'
+import { openMesh } from './mesh.ts'
 
-/** The ways in which the processes exchange messages. Only hearsay encrypts and retains them. */
-export type ClientName = 'hearsay' | 'redis' | 'redis-pipelined' | 'nats'
+/** The ways in which the processes exchange messages. Only hearsay retains them. */
+export type ClientName = 'hearsay' | 'redis' | 'redis-pipelined' | 'redis-tls' | 'nats' | 'floor'
+
+/** What a process connects to. */
+export interface Endpoint {
+  /** The broker, or else the processes that were started earlier. */
+  readonly addresses: readonly string[]
+  /** The certificate of the authority that has signed the broker's. */
+  readonly ca?: string | undefined
+}
 
 /** Payloads are either bytes or strings, for both the publisher and its subscribers. */
 export type Payload = Uint8Array | string
 
 /** One process's access to the topics. */
 export interface Client {
-  /** The address that the next process connects to. */
+  /** The address that later processes connect to, if there is no broker. */
   readonly address: string
   subscribe(topic: string, isText: boolean, onMessage: (payload: Payload) => void): Promise<unknown>
   /** Returns a function that publishes on a topic. */
   publisher(topic: string): (payload: Buffer | string) => unknown
 }
 
-/** Connects to a broker, or joins a hearsay node. The first hearsay node has no address to join. */
-export const CLIENTS: Readonly<Record<ClientName, (address: string | undefined) => Promise<Client>>> = {
-  hearsay: openHearsay,
-  redis: async (address = '') => openRedis(address, false),
-  'redis-pipelined': async (address = '') => openRedis(address, true),
-  nats: (address = '') => openNats(address),
+/** Connects to a broker, or to the other processes. */
+export const CLIENTS: Readonly<Record<ClientName, (endpoint: Endpoint) => Promise<Client>>> = {
+  hearsay: ({ addresses }) => openHearsay(addresses[0]),
+  redis: async ({ addresses: [address = ''] }) => openRedis(address, {}),
+  'redis-pipelined': async ({ addresses: [address = ''] }) => openRedis(address, { enableAutoPipelining: true }),
+  'redis-tls': async ({ addresses: [address = ''], ca }) => openRedis(address, { tls: { ca } }),
+  nats: ({ addresses: [address = ''] }) => openNats(address),
+  floor: ({ addresses }) => openMesh(addresses),
 }
 
 async function openHearsay(address: string | undefined): Promise<Client> {
@@ -47,8 +58,8 @@ async function openHearsay(address: string | undefined): Promise<Client> {
  * Commands are always pipelined, because the publisher does not await them. With `enableAutoPipelining`, which is off by
  * default, ioredis also combines the commands of one event loop turn into one write.
  */
-function openRedis(address: string, enableAutoPipelining: boolean): Client {
-  const redis = new Redis(`redis://${address}`, { enableAutoPipelining })
+function openRedis(address: string, options: Pick<RedisOptions, 'enableAutoPipelining' | 'tls'>): Client {
+  const redis = new Redis(`redis://${address}`, options)
   return {
     address,
     subscribe(topic, isText, onMessage) {

@@ -1,0 +1,44 @@
+import { Fifo } from 'hearsay-common'
+import { CLASSES } from './frames.ts'
+
+/**
+ * Decides which queue is served next: the highest class first, and round-robin within a class. Each lower class goes
+ * first in one turn out of eight, so that it cannot starve.
+ */
+export class ClassScheduler<T> {
+  readonly #classes: readonly Fifo<T>[] = [new Fifo(), new Fifo(), new Fifo()]
+  #turn = 0
+  #size = 0
+
+  get isEmpty(): boolean {
+    return this.#size === 0
+  }
+
+  /** @param trafficClass - A value of {@link CLASSES}. */
+  add(queue: T, trafficClass: number): void {
+    this.#classes[trafficClass]?.push(queue)
+    this.#size++
+  }
+
+  /** Removes and returns the queue whose turn it is. */
+  next(): T | undefined {
+    if (this.#size === 0) return undefined
+    this.#size--
+    this.#turn = (this.#turn + 1) % 8
+    const first = this.#turn === 0 ? CLASSES.bulk : this.#turn === 4 ? CLASSES.messages : CLASSES.control
+    let queue = this.#classes[first]?.shift()
+    for (let i = 0; queue === undefined; i++) queue = (this.#classes[i] as Fifo<T>).shift()
+    return queue
+  }
+}
+
+/** A queue of received messages. */
+export interface DeliveryQueue {
+  /** A value of {@link CLASSES}. It orders the queue only among those of its sender. */
+  trafficClass: number
+  /**
+   * Delivers one message, and returns its size in bytes, or 0 if there was none. A queue that has more must add itself
+   * to the {@link DeliveryLoop} again.
+   */
+  deliverNext(): number
+}

@@ -1,0 +1,161 @@
+import { cache, ring, store } from '../../../packages/hearsay/src/plugins/index.ts'
+import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import { VirtualHost } from '../../../packages/hearsay/src/testing/virtual-host.ts'
+import { VirtualSocket } from '../../../packages/hearsay/src/testing/virtual-tcp.ts'
+import type { Check } from '../check.ts'
+
+const NODES = 8
+const SECONDS = { small: 5, full: 60 }
+const KINDS = ['datagrams', 'writes', 'bytes', 'timers'] as const
+/** How far a count may exceed its recorded value: by a share, plus an amount that covers the counts near zero. */
+const TOLERANCE = { share: 0.1, amount: 0.05 }
+const PAYLOAD = new Uint8Array(1024)
+
+/** What all nodes together ask of their hosts. `timers` includes the callbacks that wait for the next turn. */
+type Counts = Record<(typeof KINDS)[number], number>
+
+/**
+ * The cost of one operation among eight encrypted nodes, beyond that of an idle cluster. Lower a number when you have made
+ * an operation cheaper. Raise one only if the change is worth that cost.
+ */
+const RECORDED = {
+  'idle second': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
+  'message of 1 KiB, every node publishing': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
+  'message of 1 KiB, one node publishing': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
+  'burst of 100 messages of 100 bytes': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
+  'request of 1 KiB': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
+  'request of 1 MB': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
+  'ring request': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
+  'cache invalidation': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
+  'store write of 1 KiB': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
+} satisfies Record<string, Counts>
+
+type Node = Awaited<ReturnType<ReturnType<typeof createNetwork>['createNode']>>
+
+/** An operation that is repeated at a steady rate. */
+interface Workload {
+  readonly perSecond: number
+  /** Opens the feature on a node, and returns a function that performs one operation there. */
+  open(node: Node): Promise<(index: number) => unknown> | ((index: number) => unknown)
+  /** Whether the nodes take turns. Otherwise the first performs all operations. */
+  readonly isEveryNode?: boolean
+}
+
+const WORKLOADS: Readonly<Record<keyof typeof RECORDED, Workload>> = {
+  'idle second': { perSecond: 1, open: () => () => {} },
+  'message of 1 KiB, every node publishing': { perSecond: 160, isEveryNode: true, open: (node) => publisher(node, 1) },
+  'message of 1 KiB, one node publishing': { perSecond: 20, open: (node) => publisher(node, 1) },
+  'burst of 100 messages of 100 bytes': { perSecond: 10, open: (node) => publisher(node, 100, 100) },
+  'request of 1 KiB': { perSecond: 100, open: (node) => caller(node, PAYLOAD) },
+  'request of 1 MB': { perSecond: 1, open: (node) => caller(node, new Uint8Array(1_000_000)) },
+  'ring request': {
+    perSecond: 100,
+    async open(node) {
+      const counters = node.ring('counters', { handle: () => 1 })
+      await counters.ready()
+      return (index) => counters.request(`key ${index}`, 1)
+    },
+  },
+  'cache invalidation': {
+    perSecond: 20,
+    open(node) {
+      const prices = node.cache('prices')
+      return (index) => prices.invalidate(`key ${index}`)
+    },
+  },
+  'store write of 1 KiB': {
+    perSecond: 20,
+    async open(node) {
+      const stock = await node.store('stock')
+      await stock.ready()
+      return (index) => stock.set(`key ${index}`, PAYLOAD)
+    },
+  },
+}
+
+/** Guards speed with counts that are the same on every machine. */
+export const check: Check = {
+  name: 'operation-counts',
+  title: 'no operation needs more datagrams, writes, bytes or timers than was recorded',
+  async run(size, report) {
+    let idle: Counts | undefined
+    for (const [name, recorded] of Object.entries(RECORDED)) {
+      report.progress(name)
+      const workload = WORKLOADS[name as keyof typeof RECORDED]
+      const perSecond = await countPerSecond(workload, SECONDS[size])
+      const figures = KINDS.map((kind) => {
+        const count = (perSecond[kind] - (idle?.[kind] ?? 0)) / workload.perSecond
+        const limit = recorded[kind] * (1 + TOLERANCE.share) + TOLERANCE.amount
+        report.expect(count <= limit, `${name}: ${count.toFixed(2)} ${kind}, but ${recorded[kind]} were recorded`)
+        return `${kind}: ${count.toFixed(kind === 'bytes' ? 0 : 2)}`
+      })
+      report.figure(name, figures.join(', '))
+      report.expect(perSecond.bytes > (idle?.bytes ?? 0), `${name}: nothing was counted`)
+      idle ??= perSecond
+    }
+  },
+}
+
+function createNetwork() {
+  return virtualNetwork({ seed: 1, trace: 'off', plugins: [cache(), ring(), store()] })
+}
+
+function publisher(node: Node, messages: number, bytes: number = PAYLOAD.length): () => unknown {
+  const topic = node.topic('events').on('message', () => {})
+  return () => Promise.all(Array.from({ length: messages }, () => topic.publish(PAYLOAD.subarray(0, bytes))))
+}
+
+function caller(node: Node, payload: Uint8Array): () => unknown {
+  node.handle('echo', (request) => request)
+  return () => node.request('n1', 'echo', payload)
+}
+
+async function countPerSecond({ perSecond, open, isEveryNode }: Workload, seconds: number): Promise<Counts> {
+  const net = createNetwork()
+  const nodes = await net.createCluster(NODES, (i) => ({ name: `n${i}`, key: new Uint8Array(32) }))
+  const operations = await net.settle(Promise.all(nodes.map(async (node) => open(node))))
+  const results: unknown[] = []
+  const runFor = async (duration: number): Promise<void> => {
+    for (let i = 0; i < duration * perSecond; i++) {
+      results.push(operations[isEveryNode === true ? i % NODES : 0]?.(results.length))
+      await net.advance(1000 / perSecond)
+    }
+  }
+  await net.advance(30_000) // the gossip about the joins ends
+  await runFor(2) // the connections open
+  const counts = await countDuring(() => runFor(seconds))
+  await net.settle(Promise.all(results))
+  for (const kind of KINDS) counts[kind] /= seconds
+  return counts
+}
+
+async function countDuring(work: () => Promise<void>): Promise<Counts> {
+  const counts = { datagrams: 0, writes: 0, bytes: 0, timers: 0 }
+  const restores = [
+    observe(VirtualHost.prototype, 'send', (bytes: Uint8Array) => {
+      counts.datagrams++
+      counts.bytes += bytes.length
+    }),
+    observe(VirtualSocket.prototype, 'write', (bytes: Uint8Array, hasMore?: boolean) => {
+      if (hasMore !== true) counts.writes++
+      counts.bytes += bytes.length
+    }),
+    ...['setTimer', 'schedule', 'defer'].map((method) => observe(VirtualHost.prototype, method, () => counts.timers++)),
+  ]
+  try {
+    await work()
+    return counts
+  } finally {
+    for (const restore of restores) restore()
+  }
+}
+
+/** Calls a listener before each call of a method, and returns a function that ends that. */
+function observe(prototype: object, method: string, listener: (...args: never[]) => unknown): () => void {
+  const original = Reflect.get(prototype, method) as (...args: never[]) => unknown
+  Reflect.set(prototype, method, function (this: unknown, ...args: never[]) {
+    listener(...args)
+    return original.apply(this, args)
+  })
+  return () => void Reflect.set(prototype, method, original)
+}
