@@ -98,6 +98,12 @@ export const NODE_SETTINGS: readonly Setting[] = [
     placeholder: 'KEY=FILE',
     help: 'mutual TLS for TCP connections: cert, key and ca, each a PEM file; repeatable',
   },
+  {
+    key: 'pauseToleranceMs',
+    kind: 'text',
+    placeholder: 'DURATION',
+    help: 'longest pause that a member survives; a silent one fails soon after (default 4s in the lan profile)',
+  },
   { key: 'swim', kind: 'map', placeholder: 'KEY=VALUE', help: 'override a SWIM setting of the profile; repeatable' },
   { key: 'serf', kind: 'map', placeholder: 'KEY=VALUE', help: 'override a Serf setting; repeatable' },
   {

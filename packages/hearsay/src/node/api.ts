@@ -148,6 +148,13 @@ export interface BaseNodeOptions {
   readonly label?: string | undefined
   /** The timing preset for the failure detector and gossip. Default: `'lan'`. */
   readonly profile?: ProfileName | undefined
+  /**
+   * The longest pause that a member survives, in milliseconds: a blocked event loop, a frozen host or a network outage.
+   * With the `lan` profile, all members know of a silent one within 2 s more, at any cluster size. Use the same value on
+   * all members. It has no effect while a Serf or memberlist agent is a member. Default: 4000 with the `lan` profile,
+   * 30,000 with `wan` and 3000 with `local`.
+   */
+  readonly pauseToleranceMs?: number | undefined
   /** Overrides for individual SWIM settings of the profile. */
   readonly swim?: Overrides<SwimOptions> | undefined
   /** Overrides for individual Serf settings. See `SERF_DEFAULTS`. */

@@ -1,7 +1,7 @@
 import {
   badOption,
   checkOptions,
-  choices,
+  choices, DURATION,
   HearsayError,
   integers,
   numbers,
@@ -68,6 +68,7 @@ export const BASE_OPTION_RULES: Rules<BaseNodeOptions> = {
   key: ['string', 'object', 'array'],
   label: 'string',
   profile: 'string',
+  pauseToleranceMs: DURATION,
   swim: 'object',
   serf: 'object',
   storm: ['boolean', 'object'],
@@ -92,7 +93,7 @@ export const BASE_OPTION_RULES: Rules<BaseNodeOptions> = {
  * @throws {HearsayError} If an option is invalid.
  */
 export function nodeSettings(options: BaseNodeOptions, defaultName: string): NodeSettings {
-  const { dialect = 'serf' } = options
+  const { dialect = 'serf', pauseToleranceMs = options.swim?.pauseToleranceMs } = options
   const tags = { ...options.tags }
   packTags(tags)
   return {
@@ -107,7 +108,7 @@ export function nodeSettings(options: BaseNodeOptions, defaultName: string): Nod
     compress: options.compress ?? true,
     maxDatagramBytes: options.maxDatagramBytes ?? MAX_DATAGRAM_BYTES,
     strict: options.strict && strictSettings(options.strict),
-    swim: swimOptions(options.profile, options.swim),
+    swim: swimOptions(options.profile, { ...options.swim, pauseToleranceMs }),
     serf: {
       ...withDefaults(SERF_DEFAULTS, checkOptions(options.serf ?? {}, SERF_RULES, 'serf')),
       enabled: dialect === 'serf',

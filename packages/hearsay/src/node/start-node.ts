@@ -158,6 +158,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         ? { secureRandom: () => host.crypto.randomBytes(4).reduce((n, byte) => n * 256 + byte, 0) }
         : undefined,
       areRecordsSigned: signed !== undefined,
+      isHearsay: (meta: Uint8Array) => instanceIn(meta) !== undefined,
       metaSize: (meta: Uint8Array) => withoutTrailer(meta).length,
       formerIncarnation: ({ node, meta }: Alive): number | undefined => {
         const former = this.#serf.layer.member(node)

@@ -30,6 +30,8 @@ export interface SwimSetup {
   readonly accrual?: Partial<AccrualOptions> | undefined
   /** The protocol versions to advertise. Default: Serf's. */
   readonly versions?: Versions
+  /** The clock of a cluster of hearsay nodes, which apply the pause tolerance. Default: memberlist's rules apply. */
+  readonly wallClock?: () => number
 }
 
 /** Options for {@link mountMembership}. */
@@ -57,8 +59,10 @@ export function nodeIndex(name: string): number {
 }
 
 /** Mounts the failure detector. */
-export function mountSwim(stack: Stack, { swim: options = LAN, accrual, versions = SERF_VERSIONS }: SwimSetup): Swim {
-  const swim = stack.add(SWIM_TAGS, (env) => new Swim(env, options, { node: nodeName(env.self), versions }))
+export function mountSwim(stack: Stack, setup: SwimSetup): Swim {
+  const { swim: options = LAN, accrual, versions = SERF_VERSIONS, wallClock } = setup
+  const identity = { versions, ...(wallClock && { wallClock, isHearsay: () => true }) }
+  const swim = stack.add(SWIM_TAGS, (env) => new Swim(env, options, { node: nodeName(env.self), ...identity }))
   if (accrual !== undefined) addAccrual(stack, swim, accrualOptions(accrual))
   return swim
 }

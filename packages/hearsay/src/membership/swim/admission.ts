@@ -178,7 +178,7 @@ export class Admission implements AdmissionRules {
 
   /** Challenges the unproven members that are due, and removes those that have used up their attempts or are gone. */
   #challengeUnproven(before: Map<string, Attempts>): void {
-    const { table, options } = this.#context
+    const { table, options, tolerancePeriods } = this.#context
     const rows = [...table.rows()].filter((row) => table.isLive(row) && !this.isProven(row))
     const timeout = suspicionTimeoutMs(options.suspicionMult, table.live - rows.length, options.suspicionMaxTimeoutMult)
     const unproven: typeof before = new Map()
@@ -190,7 +190,7 @@ export class Admission implements AdmissionRules {
       else unproven.set(table.node(row), state)
       if (!isDue || state.attempts === ATTEMPTS || budget-- <= 0) continue
       this.#challenge(table.view(row), ++state.attempts === 2 && options.streamPing)
-      state.dueAt = this.#period + (state.attempts === ATTEMPTS ? AUDIT.periods : timeout / (ATTEMPTS - 1))
+      state.dueAt = this.#period + (state.attempts === ATTEMPTS ? AUDIT.periods : Math.max(timeout, tolerancePeriods) / (ATTEMPTS - 1))
     }
     table.removeWhere((row) => !this.isProven(row))
     if (rows.length > 0 || this.#unanswered >= AUDIT.newcomers) this.#challengeModeUntil = this.#period + QUIET_PERIODS

@@ -21,6 +21,13 @@ export interface AdmissionRules {
   nextTarget(): Row | undefined
 }
 
+/** The probe order that hearsay nodes share. See `probe-schedule.ts`. */
+export interface Schedule {
+  readonly isShared: boolean
+  beginPeriod(): number
+  target(): Row | undefined
+}
+
 /**
  * The state shared by the components of the SWIM layer. It is a class, as are its counters, because V8 allocates
  * long-lived object literals away from the rest of the node, which costs cache misses in large simulations.
@@ -38,6 +45,10 @@ export class SwimContext {
   leaving = false
   /** Undefined if all members count, proven or not. */
   admission: AdmissionRules | undefined
+  /** Undefined if the node always follows memberlist's rules. */
+  schedule: Schedule | undefined
+  /** Increases when a member joins, changes its metadata or is gone. */
+  revision = 0
   readonly awareness: Awareness
   readonly counters: SwimCounters = new SwimCounters()
   readonly transports: TransportHealth
@@ -89,6 +100,15 @@ export class SwimContext {
     return Math.max(1, this.table.live - (this.admission?.excluded ?? 0))
   }
 
+  /** The pause tolerance in milliseconds, or 0 while memberlist's rules apply. */
+  get toleranceMs(): number {
+    return this.schedule?.isShared === true ? this.options.pauseToleranceMs : 0
+  }
+
+  get tolerancePeriods(): number {
+    return this.toleranceMs / this.options.probeIntervalMs
+  }
+
   isExcluded(row: Row): boolean {
     return this.admission?.isExcluded(row) === true
   }
@@ -124,6 +144,8 @@ export function aliveSelf({ table, env, node, versions, selfRow }: SwimContext):
 
 /** Emits a membership event to the layers above. */
 export function emit(context: SwimContext, event: MembershipEvent): void {
+  const { type } = event
+  if (type === 'member-joined' || type === 'member-updated' || type === 'member-gone') context.revision++
   context.env.emit(event)
 }
 
@@ -147,6 +169,7 @@ export const TIMER = {
   probeLate: 9,
   finalCheck: 10,
   reclaim: 11,
+  poll: 12,
 } as const
 
 /**

@@ -20,6 +20,12 @@ import {
  * joins. Options that memberlist lacks are marked as extensions.
  */
 export interface SwimOptions {
+  /**
+   * Extension: the longest pause that a member survives, in milliseconds, if all members are hearsay nodes. A member that
+   * is silent for longer is declared dead by several observers, at any cluster size. With 0, only the suspicion timeouts
+   * apply, as in memberlist. Default: `suspicionMult` × `probeIntervalMs`.
+   */
+  readonly pauseToleranceMs: number
   /** The interval between probes, in milliseconds (the protocol period in SWIM, section 4). */
   readonly probeIntervalMs: number
   /**
@@ -108,6 +114,7 @@ export interface SwimOptions {
 export type ProfileName = 'lan' | 'wan' | 'local'
 
 const LAN: SwimOptions = {
+  pauseToleranceMs: 4000,
   probeIntervalMs: 1000,
   probeTimeoutMs: 500,
   indirectChecks: 3,
@@ -141,6 +148,7 @@ export const PROFILES: Readonly<Record<ProfileName, SwimOptions>> = {
   lan: LAN,
   wan: {
     ...LAN,
+    pauseToleranceMs: 30_000,
     probeIntervalMs: 5000,
     probeTimeoutMs: 3000,
     suspicionMult: 6,
@@ -152,6 +160,7 @@ export const PROFILES: Readonly<Record<ProfileName, SwimOptions>> = {
   },
   local: {
     ...LAN,
+    pauseToleranceMs: 3000,
     probeTimeoutMs: 200,
     indirectChecks: 1,
     retransmitMult: 2,
@@ -171,6 +180,7 @@ export const PROFILES: Readonly<Record<ProfileName, SwimOptions>> = {
  * const node = await createNode({ swim: PLAIN_SWIM })
  */
 export const PLAIN_SWIM: Partial<SwimOptions> = {
+  pauseToleranceMs: 0,
   localHealth: false,
   dynamicSuspicion: false,
   buddySystem: false,
@@ -191,14 +201,21 @@ export const PLAIN_SWIM: Partial<SwimOptions> = {
 export function swimOptions(profile: ProfileName = 'lan', overrides: Overrides<SwimOptions> = {}): SwimOptions {
   const base = PROFILES[checkValue('swim.profile', profile, choices(...Object.keys(PROFILES)))]
   const options = withDefaults(base, checkOptions(overrides, RULES, 'swim'))
-  const { probeTimeoutMs, probeIntervalMs } = options
-  if (probeTimeoutMs <= probeIntervalMs) return options
+  const { probeTimeoutMs, probeIntervalMs, suspicionMult } = options
+  const pauseToleranceMs = overrides.pauseToleranceMs ?? Math.min(suspicionMult * probeIntervalMs, MAX_DELAY_MS)
+  if (probeTimeoutMs <= probeIntervalMs) return { ...options, pauseToleranceMs }
   throw invalidOption('swim.probeTimeoutMs', probeTimeoutMs, `at most probeIntervalMs (${probeIntervalMs})`)
+}
+
+/** Returns the shortest pause after which a node may have been declared dead, in milliseconds. */
+export function fatalPauseMs({ pauseToleranceMs, suspicionMult, probeIntervalMs }: SwimOptions): number {
+  return Math.min(pauseToleranceMs || Number.POSITIVE_INFINITY, suspicionMult * probeIntervalMs)
 }
 
 const MULTIPLIER = numbers(1, MAX_DELAY_MS)
 const RULES: Rules<SwimOptions> = {
   ...typesOf(LAN),
+  pauseToleranceMs: DELAY,
   probeIntervalMs: DURATION,
   probeTimeoutMs: DURATION,
   indirectChecks: integers(0, MAX_DELAY_MS),

@@ -32,6 +32,8 @@ export class Probe implements PingTarget {
   timer: TimerId = 0
   /** Whether indirect probes have been requested. */
   indirect = false
+  /** When they were requested. */
+  indirectAt = 0
   helpers = 0
   expectedNacks = 0
   nacks = 0

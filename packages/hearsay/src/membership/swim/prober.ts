@@ -33,7 +33,7 @@ export class Prober {
   randomSequence: (() => number) | undefined
   readonly #context: SwimContext
   readonly #gossip: Gossiper
-  readonly #suspect: (suspect: Suspect) => void
+  readonly #suspect: (suspect: Suspect, silentSince?: number) => void
   readonly #removeDead: () => void
   readonly #relays: IndirectProber
   /** Undefined unless `adaptiveTimeouts` is set. */
@@ -50,7 +50,7 @@ export class Prober {
   #extraPings: BoundedMap<number, () => void> | undefined
   #ackPayload: (() => Uint8Array) | undefined
 
-  constructor(context: SwimContext, gossip: Gossiper, suspect: (suspect: Suspect) => void, removeDead: () => void) {
+  constructor(context: SwimContext, gossip: Gossiper, suspect: (suspect: Suspect, silentSince?: number) => void, removeDead: () => void) {
     this.#context = context
     this.#gossip = gossip
     this.#suspect = suspect
@@ -212,11 +212,12 @@ export class Prober {
     const now = env.now()
     if (probe.isRunning && now > probe.startedAt + probe.durationMs - options.probeIntervalMs / 2)
       this.#end(probe.sequence)
+    const periodMs = this.#context.schedule?.beginPeriod() ?? options.probeIntervalMs
     if (!probe.isRunning && !leaving) {
       const row = this.#nextTarget()
       if (row !== undefined) this.#start(row, now)
     }
-    env.setTimer(options.probeIntervalMs, TIMER.probeTick, 0)
+    env.setTimer(periodMs, TIMER.probeTick, 0)
   }
 
   #start(row: Row, now: number): void {
@@ -287,6 +288,7 @@ export class Prober {
     const target = this.#targetOf(probe)
     if (!table.isLive(target)) return // declared dead in the meantime
     probe.indirect = true
+    probe.indirectAt = this.#context.env.now()
     this.#sendIndirectPings(probe, target)
     this.#tryStream(sequence)
   }
@@ -360,7 +362,8 @@ export class Prober {
     if (!table.isLive(target)) return // the target is known to be gone, so local health is unaffected
     onDetection?.(probeFailedEvent(probe, env.now()))
     if (!isExcluded) adjustHealth(this.#context, healthPenalty(probe))
-    this.#suspect(suspectMessage(probe.node, probe.incarnation, node, probe.refused))
+    const silentSince = probe.nacks > 0 ? probe.indirectAt : undefined // without a nack, this node may have been cut off
+    this.#suspect(suspectMessage(probe.node, probe.incarnation, node, probe.refused), silentSince)
   }
 
   /** Returns the target's current row, or `NO_ROW`. */
@@ -400,7 +403,11 @@ export class Prober {
   }
 
   #nextTarget(): Row | undefined {
-    return this.#context.admission?.nextTarget() ?? this.#nextPreferred() ?? this.#nextInOrder()
+    const { admission, schedule } = this.#context
+    const urgent = admission?.nextTarget() ?? this.#nextPreferred()
+    if (urgent !== undefined) return urgent
+    const inOrder = this.#nextInOrder() // the end of each pass removes dead members, so it advances in any case
+    return schedule?.target() ?? inOrder
   }
 
   #nextPreferred(): Row | undefined {

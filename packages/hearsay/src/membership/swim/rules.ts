@@ -119,12 +119,19 @@ export class StateRules {
     if (table.find(alive.node) === NO_ROW) this.#accept(table.add(alive.node, alive.peer, random), alive, false)
   }
 
-  /** Raises this node's own suspicion and notifies the suspect. */
-  accuse(suspect: Suspect): void {
-    const { table } = this.#context
+  /**
+   * Raises this node's own suspicion and notifies the suspect.
+   * @param silentSince - When helpers began to ping the suspect in vain. The pause tolerance counts from then.
+   */
+  accuse(suspect: Suspect, silentSince?: number): void {
+    const { table, toleranceMs } = this.#context
     const row = table.find(suspect.node)
     if (table.isLiveUpTo(row, suspect.incarnation)) this.#notifier.notify(row, suspect)
     this.onSuspect(suspect, row)
+    const suspicion = table.isLiveUpTo(row, suspect.incarnation) ? table.suspicion(row) : undefined
+    if (silentSince === undefined || suspicion === undefined || !Number.isFinite(suspicion.pollAt)) return
+    suspicion.pollAt = Math.min(suspicion.pollAt, silentSince + toleranceMs)
+    this.#arm(row, suspicion)
   }
 
   onSuspect(suspect: Suspect, row: Row = this.#context.table.find(suspect.node)): void {
@@ -182,13 +189,17 @@ export class StateRules {
 
   /** Sends the final notice to a suspect, or declares it dead once its time is up. */
   onSuspicionTimer(row: Row): void {
-    const { table, node } = this.#context
+    const { table } = this.#context
     const suspicion = table.suspicion(row)
     if (suspicion === undefined || table.state(row) !== 'suspect') return
     if (this.#notifier.sendFinalNotice(row, suspicion)) {
       this.#arm(row, suspicion)
-      return
-    }
+    } else this.declareDead(row)
+  }
+
+  /** Applies and gossips this node's verdict on a suspect, and returns it. */
+  declareDead(row: Row): Dead {
+    const { table, node } = this.#context
     const verdict: Dead = {
       tag: SWIM_TAGS.dead,
       incarnation: table.incarnation(row),
@@ -196,6 +207,7 @@ export class StateRules {
       from: node,
     }
     this.onDead(verdict)
+    return verdict
   }
 
   #admits(alive: Alive, from: PeerId | undefined): boolean {
@@ -283,10 +295,16 @@ export class StateRules {
   }
 
   #startSuspicion(row: Row, suspect: Suspect): void {
-    const { table, env, options, size } = this.#context
-    const minMs = suspicionTimeoutMs(options.suspicionMult, size, options.probeIntervalMs)
+    const { table, env, options, size, toleranceMs, areRecordsSigned } = this.#context
+    const timeoutMs = suspicionTimeoutMs(options.suspicionMult, size, options.probeIntervalMs)
+    const isPolled = toleranceMs > 0 && size >= MIN_POLLED_SIZE
+    // the timeout only backs up the observers, so it must not expire before they have answered
+    const minMs = isPolled ? Math.max(timeoutMs, toleranceMs + 2 * options.probeTimeoutMs) : toleranceMs || timeoutMs
+    const maxMs = Math.max(minMs, timeoutMs * options.suspicionMaxTimeoutMult)
     const k = options.dynamicSuspicion ? expectedConfirmations(options.suspicionMult, size) : 0
-    const suspicion = new Suspicion(suspect.from, env.now(), k, minMs, minMs * options.suspicionMaxTimeoutMult)
+    const suspicion = new Suspicion(suspect.from, env.now(), k, minMs, maxMs)
+    // the accusers poll sooner, and their verdict spares the others the poll, except in strict mode
+    if (isPolled) suspicion.pollAt = env.now() + toleranceMs + (areRecordsSigned ? 0 : options.probeTimeoutMs)
     this.#arm(row, suspicion)
     table.setSuspicion(row, suspicion)
     if (this.#isVoter(suspect.from)) this.#addWitness(row, suspicion, suspect)
@@ -333,11 +351,14 @@ export class StateRules {
     this.#onSuspicion(row)
   }
 
-  /** Sets the timer for the final notice or the deadline. */
+  /** Sets the timer for the final notice or the deadline, and that for the poll of a confirmed suspicion. */
   #arm(row: Row, suspicion: Suspicion): void {
     const { env } = this.#context
     env.clearTimer(suspicion.timer)
     suspicion.timer = env.setTimer(this.#notifier.nextStepMs(suspicion), TIMER.suspicion, row)
+    if (suspicion.missing > 0 || !Number.isFinite(suspicion.pollAt)) return
+    env.clearTimer(suspicion.pollTimer)
+    suspicion.pollTimer = env.setTimer(Math.max(0, suspicion.pollAt - env.now()), TIMER.poll, row)
   }
 
   #endSuspicion(row: Row): void {
@@ -345,6 +366,7 @@ export class StateRules {
     const suspicion = table.suspicion(row)
     if (suspicion === undefined) return
     env.clearTimer(suspicion.timer)
+    env.clearTimer(suspicion.pollTimer)
     env.clearTimer(suspicion.checkTimer) // a later suspicion must gather its own evidence
     table.setSuspicion(row, undefined)
   }
@@ -352,6 +374,9 @@ export class StateRules {
 
 /** The limit on names with a rejected claim. A claimant that is forgotten gets the name at its next push-pull. */
 const MAX_CLAIMANTS = 1024
+
+/** The smallest cluster with two observers besides the accuser and the suspect. */
+const MIN_POLLED_SIZE = 4
 
 /** When witnesses run their final check, as a fraction of the shortened suspicion timeout. */
 const FINAL_CHECK_FRACTION = 0.8

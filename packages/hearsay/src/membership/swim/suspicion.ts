@@ -9,6 +9,10 @@ export class Suspicion {
   isNotified = false
   /** The timer for the final refusal check, or 0. */
   checkTimer: TimerId = 0
+  /** The timer for the poll of observers, or 0. */
+  pollTimer: TimerId = 0
+  /** When the observers are polled, if the suspicion is confirmed by then. Infinite if they are not, or have been. */
+  pollAt: number = Number.POSITIVE_INFINITY
   readonly #k: number
   readonly #minMs: number
   readonly #maxMs: number

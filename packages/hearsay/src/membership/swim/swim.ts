@@ -30,7 +30,9 @@ import {
   type SwimMessage,
   type Versions,
 } from './messages.ts'
-import type { SwimOptions } from './options.ts'
+import { Observers } from './observers.ts'
+import { fatalPauseMs, type SwimOptions } from './options.ts'
+import { ProbeSchedule } from './probe-schedule.ts'
 import { TransportHealth } from './transport-health.ts'
 import { Prober } from './prober.ts'
 import { PushPullExchange, type StateProvider, type WaitingExchange } from './push-pull.ts'
@@ -43,6 +45,8 @@ const EPOCH = (): number => 0
 const BYTE_LENGTH = (meta: Uint8Array): number => meta.length
 /** A roll call starts after this many failed probes in a row, unless the cluster is so small that probes are as fast. */
 const ROLL_CALL = { failures: 2, minMembers: 5 } as const
+/** The most members that receive the observers' verdict directly. Gossip reaches the others. */
+const MAX_VERDICT_RECIPIENTS = 1024
 
 /** The identity and initial state of a SWIM node. */
 export interface SwimIdentity {
@@ -64,6 +68,11 @@ export interface SwimIdentity {
   readonly formerIncarnation?: (alive: Alive) => number | undefined
   /** Whether only a member itself can have made its record, whose incarnation may then rise by any step. Default: false. */
   readonly areRecordsSigned?: boolean
+  /**
+   * Returns whether a member is a hearsay node. While all are, the pause tolerance applies, and probes follow
+   * `wallClock`. Default: memberlist's rules always apply.
+   */
+  readonly isHearsay?: ((meta: Uint8Array) => boolean) | undefined
   /** Enables admission control. `secureRandom` returns a uint32 that other members cannot predict. Default: off. */
   readonly admission?: { readonly secureRandom: () => number } | undefined
 }
@@ -86,6 +95,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   readonly #exchange: PushPullExchange
   readonly #admission: Admission | undefined
   #rollCall: RollCall | undefined
+  #observers: Observers | undefined
   #meta: Uint8Array
   #left = false
   #onProbedAlone: ((prober: PeerId) => void) | undefined
@@ -119,7 +129,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#prober = new Prober(
       this.#context,
       this.#gossip,
-      (suspect) => this.#rules.accuse(suspect),
+      (suspect, silentSince) => this.#rules.accuse(suspect, silentSince),
       () => this.#removeDead(),
     )
     this.#evidence = new RefusalEvidence(this.#context, () => this.#prober.nextSequence(), {
@@ -129,6 +139,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#prober.randomSequence = identity.admission?.secureRandom
     this.#admission = identity.admission && this.#createAdmission()
     this.#context.admission = this.#admission
+    if (identity.isHearsay && options.pauseToleranceMs > 0)
+      this.#context.schedule = new ProbeSchedule(this.#context, identity.isHearsay)
   }
 
   get node(): string {
@@ -353,12 +365,14 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         this.#prober.failuresInARow = 0 // a late ack means that this node or the network is slow, not that members are gone
         this.#rollCall?.onAck(message.sequence)
         this.#admission?.onAck(message.sequence)
+        this.#onObserverAck(message.sequence)
         return this.#prober.onAck(from, message)
       case SWIM_TAGS.indirectPing:
         if (isNameTooLong(message.node) || isNameTooLong(message.sourceNode ?? ''))
           return this.reject(from, 'ERR_TOO_LARGE')
         return this.#prober.onIndirectPing(from, message)
       case SWIM_TAGS.nack:
+        this.#onObserverNack(message.sequence)
         return this.#prober.onNack(message)
       case SWIM_TAGS.streamPing:
         return this.#prober.onStreamPing(from, message)
@@ -387,6 +401,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     else if (kind === TIMER.suspicion) this.#rules.onSuspicionTimer(key)
     else if (kind === TIMER.leave) this.#emitLeft()
     else if (kind === TIMER.finalCheck) this.#finalCheck(key)
+    else if (kind === TIMER.poll) this.#poll(key)
     else if (kind === TIMER.reclaim) this.#rules.onReclaimTimer(key)
     else this.#prober.onTimer(kind, key)
     if (kind === TIMER.probeTick) this.#advanceRollCall()
@@ -459,7 +474,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
    */
   #onLag(ms: number): void {
     const { options, table } = this.#context
-    if (options.notifySuspects && ms >= options.suspicionMult * options.probeIntervalMs) {
+    if (options.notifySuspects && ms >= fatalPauseMs(options)) {
       for (const row of this.#context.sample(options.gossipNodes, (other) => table.isLive(other)))
         this.#prober.ping(table.peer(row), table.node(row), () => {})
     }
@@ -477,6 +492,28 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     for (const verdict of verdicts) this.#rules.onDead(verdict, table.find(verdict.node), false)
     // If this node is the one that was cut off, its records would make every member refute when it returns.
     if (verdicts.length > 0 && table.live === 1) table.removeWhere(() => true)
+  }
+
+  #poll(row: Row): void {
+    const { table, toleranceMs, leaving } = this.#context
+    const suspicion = table.suspicion(row)
+    if (suspicion === undefined || toleranceMs === 0 || leaving) return
+    suspicion.pollAt = Number.POSITIVE_INFINITY
+    this.#observers ??= new Observers(this.#context, this.#gossip, () => this.#prober.nextSequence())
+    this.#observers.poll(row, suspicion)
+  }
+
+  #onObserverAck(sequence: number): void {
+    const row = this.#observers?.onAck(sequence)
+    if (row !== undefined) this.#notifier.onActive(row)
+  }
+
+  /** Sends the verdict directly, because gossip takes up to half a second to reach the last of 1,000 members. */
+  #onObserverNack(sequence: number): void {
+    const row = this.#observers?.onNack(sequence)
+    if (row === undefined) return
+    const verdict = this.#rules.declareDead(row)
+    if (!this.#context.areRecordsSigned) this.#gossip.sendToAll(verdict, MAX_VERDICT_RECIPIENTS)
   }
 
   #finalCheck(row: Row): void {

@@ -37,9 +37,9 @@ export async function readFileSettings(file: string): Promise<FileSettings> {
   }
 }
 
-function simulated({ profile, swim, accrual, broadcasts }: AgentSettings): FileSettings {
+function simulated({ profile, swim, pauseToleranceMs = swim?.pauseToleranceMs, accrual, broadcasts }: AgentSettings): FileSettings {
   return {
-    swim: swimOptions(profile, swim),
+    swim: swimOptions(profile, { ...swim, pauseToleranceMs }),
     ...(accrual && { accrual: accrualOptions(accrual) }),
     ...(broadcasts !== undefined && { broadcasts }),
   }

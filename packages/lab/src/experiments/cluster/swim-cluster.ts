@@ -19,7 +19,7 @@ import { GatedProcess } from './gated-process.ts'
 export interface SwimClusterOptions {
   readonly seed: number
   readonly size: number
-  /** Overrides of memberlist's LAN profile. */
+  /** Overrides of memberlist's LAN profile. The members follow memberlist's rules unless it has `pauseToleranceMs`. */
   readonly swim?: Partial<SwimOptions>
   /** Enables heartbeats in addition to probes. Disabled by default. */
   readonly accrual?: Partial<AccrualOptions>
@@ -49,7 +49,8 @@ export class SwimCluster extends LayerCluster<Swim> {
     const setup = { swim: swimOptions('lan', options.swim), accrual, versions: BARE_VERSIONS }
     const gated = (env: Env, create: LayerFactory): Layer =>
       (this.#gates[env.self] = gate(env, (own) => wrap(own, create)))
-    super({ seed, nodes: size, network, trace: 'off', sizes: 'real', wrap: gated }, (stack) => mountSwim(stack, setup))
+    super({ seed, nodes: size, network, trace: 'off', sizes: 'real', wrap: gated }, (stack, _, sim) =>
+ mountSwim(stack, options.swim?.pauseToleranceMs ? { ...setup, wallClock: () => sim.now } : setup))
     this.start(startsAt)
     if (startsAt === undefined) for (const swim of this.layers) introduce(swim, size, BARE_VERSIONS)
   }

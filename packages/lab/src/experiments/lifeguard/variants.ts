@@ -1,4 +1,4 @@
-import { PLAIN_SWIM, type SwimOptions } from 'hearsay'
+import { PLAIN_SWIM, PROFILES, type SwimOptions } from 'hearsay'
 
 /** The configurations that the paper compares, plus hearsay's own. */
 export type VariantName =
@@ -25,6 +25,8 @@ const BUDDY: Partial<SwimOptions> = { buddySystem: true }
 const ALPHA: Partial<SwimOptions> = { suspicionMult: 5, suspicionMaxTimeoutMult: 6, awarenessMaxMultiplier: 9 }
 
 const LIFEGUARD: Partial<SwimOptions> = { ...MEMBERLIST, ...ALPHA, ...PROBE, ...SUSPICION, ...BUDDY }
+/** The default pause tolerance, although alpha 5 would imply a longer one. */
+const HEARSAY: Partial<SwimOptions> = { ...ALPHA, pauseToleranceMs: PROFILES.lan.pauseToleranceMs }
 
 /** The SWIM layer options for each configuration (Lifeguard, section V). */
 export const VARIANTS: Readonly<Record<VariantName, Partial<SwimOptions>>> = {
@@ -33,9 +35,9 @@ export const VARIANTS: Readonly<Record<VariantName, Partial<SwimOptions>>> = {
   suspicion: { ...MEMBERLIST, ...ALPHA, ...SUSPICION },
   buddy: { ...MEMBERLIST, ...ALPHA, ...BUDDY },
   lifeguard: LIFEGUARD,
-  hearsay: { ...ALPHA },
+  hearsay: HEARSAY,
   /** Models a dead host by ignoring refused connections as evidence of failure. */
-  hearsayNoRefusalEvidence: { ...ALPHA, refusalEvidence: false },
+  hearsayNoRefusalEvidence: { ...HEARSAY, refusalEvidence: false },
   alpha2: { ...LIFEGUARD, suspicionMult: 2 },
   alpha3: { ...LIFEGUARD, suspicionMult: 3 },
   alpha4: { ...LIFEGUARD, suspicionMult: 4 },

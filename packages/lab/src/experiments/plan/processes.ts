@@ -96,8 +96,8 @@ export function membershipLayers(
   const setup = { swim: swimOptions('lan', swim), accrual, joining: 'manual' } as const
   const options = { seed, nodes: size + spare, network, trace: 'off', sizes: 'compressed' } as const
   const metadata = Array.from({ length: size + spare }, (_, slot) => metadataLikeDefault(deriveSeed(seed, slot)))
-  const { sim, layers, createLayer } = new LayerCluster(options, (stack) => {
-    const membership = mountMembership(stack, setup)
+  const { sim, layers, createLayer } = new LayerCluster(options, (stack, _, clock) => {
+    const membership = mountMembership(stack, { ...setup, wallClock: () => clock.now })
     membership.swim.setMeta(metadata[nodeIndex(membership.swim.node)] as Uint8Array)
     stack.add({}, (env) => new Coordinates(env, membership.swim, coordinateCodec))
     return membership

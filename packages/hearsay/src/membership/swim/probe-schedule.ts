@@ -1,0 +1,65 @@
+import { namedSeed, randomFloat } from 'hearsay-common'
+import type { SwimContext } from './context.ts'
+import type { Row } from './members.ts'
+
+/** The nodes' probes are spread over this fraction of the probe interval. */
+const SPREAD = 0.1
+/** The most that a period is lengthened or shortened to align it with the wall clock, as a fraction of the interval. */
+const MAX_SLEW = 0.1
+
+/**
+ * The probe order of a cluster that consists only of hearsay nodes. All nodes sort the live members in the same way,
+ * and in each period of the wall clock every node probes the member at the same distance from itself. Each member is
+ * therefore probed once per period, whereas independent orders leave it unprobed for a random time. If clocks or member
+ * lists differ, the order is merely as good as a random one (see docs/decisions/0025).
+ */
+export class ProbeSchedule {
+  readonly #context: SwimContext
+  readonly #isHearsay: (meta: Uint8Array) => boolean
+  readonly #phaseMs: number
+  /** The live members, starting with this node. Undefined if one of them is not a hearsay node. */
+  #order: readonly Row[] | undefined = []
+  #revision = -1
+
+  constructor(context: SwimContext, isHearsay: (meta: Uint8Array) => boolean) {
+    this.#context = context
+    this.#isHearsay = isHearsay
+    this.#phaseMs = randomFloat(context.random) * SPREAD * context.options.probeIntervalMs
+  }
+
+  /** Whether all live members were hearsay nodes at the start of this period. */
+  get isShared(): boolean {
+    return this.#order !== undefined
+  }
+
+  /** Starts a period, and returns its length in milliseconds. */
+  beginPeriod(): number {
+    const { probeIntervalMs } = this.#context.options
+    if (this.#revision !== this.#context.revision) this.#order = this.#sort()
+    this.#revision = this.#context.revision
+    if (this.#order === undefined) return probeIntervalMs
+    const periods = this.#periods()
+    return probeIntervalMs * (1 + Math.max(-MAX_SLEW, Math.min(MAX_SLEW, Math.round(periods) - periods)))
+  }
+
+  /** Returns the member to probe in this period, if there is a shared order. */
+  target(): Row | undefined {
+    if (this.#order === undefined || this.#order.length < 2) return undefined
+    const row = this.#order[1 + (Math.abs(Math.round(this.#periods())) % (this.#order.length - 1))] as Row
+    return this.#context.isExcluded(row) ? undefined : row
+  }
+
+  #periods(): number {
+    return (this.#context.wallClock() - this.#phaseMs) / this.#context.options.probeIntervalMs
+  }
+
+  /** Sorts by hash, because members with similar names tend to fail together. */
+  #sort(): Row[] | undefined {
+    const { table, node, selfRow } = this.#context
+    const rows = [...table.rows()].filter((row) => row !== selfRow && table.isLive(row))
+    if (!rows.every((row) => this.#isHearsay(table.meta(row)))) return undefined
+    const own = namedSeed(0, node)
+    const ranked = rows.map((row) => ({ row, distance: (namedSeed(0, table.node(row)) - own) >>> 0 }))
+    return [selfRow, ...ranked.sort((a, b) => a.distance - b.distance).map(({ row }) => row)]
+  }
+}
