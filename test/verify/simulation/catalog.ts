@@ -52,7 +52,7 @@ class CatalogCluster extends LayerCluster<CatalogGossip> {
 
   constructor(nodes: number) {
     const sent = { bytes: 0 }
-    const mountSwim = preformedNodes(nodes, {})
+    const mountSwim = preformedNodes(nodes, {}, true)
     super({ seed: 1, nodes, sizes: 'real', trace: 'off', network: { loss: 0.01 } }, (stack, env, sim) => {
       const { swim } = mountSwim(stack, env, sim)
       const peers: CatalogPeers = {
@@ -167,5 +167,5 @@ function measureFailures(cluster: CatalogCluster, count: number, report: Report)
     report.expect(cluster.runUntil(isGone), 'some nodes did not notice a failure')
     return lastAt - crashedAt
   })
-  report.figure('until the last node knows of a failed host, worst (target: 15)', Math.max(...times) / 1000, 's')
+  report.figure('until the last node knows of a failed host, worst (target: 6)', Math.max(...times) / 1000, 's')
 }

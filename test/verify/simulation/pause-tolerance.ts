@@ -8,6 +8,7 @@ interface Run {
   readonly toleranceMs: number
   /** The number of times that members are paused, and that a host loses power. */
   readonly rounds: number
+  readonly strict?: boolean
 }
 
 const RUNS: Readonly<Record<'small' | 'full', readonly Run[]>> = {
@@ -20,12 +21,14 @@ const RUNS: Readonly<Record<'small' | 'full', readonly Run[]>> = {
     { members: 5, toleranceMs: 4000, rounds: 300 },
     { members: 5, toleranceMs: 30_000, rounds: 30 },
     { members: 20, toleranceMs: 4000, rounds: 100 },
+    { members: 20, toleranceMs: 4000, rounds: 20, strict: true },
     { members: 100, toleranceMs: 4000, rounds: 30 },
     { members: 100, toleranceMs: 30_000, rounds: 5 },
     { members: 1000, toleranceMs: 4000, rounds: 5 },
   ],
 }
-const MARGIN_MS = 2000
+/** In strict mode, a member does not adopt the verdict of another. */
+const MARGIN_MS = { default: 2000, strict: 3000 }
 /** Time for the probes to align, and for refutations to spread. */
 const SETTLE_MS = 6000
 
@@ -35,8 +38,8 @@ export const check: Check = {
   title: 'no pause below the tolerance is a failure, and a silent host is known to all 2 s after it, at any size',
   async run(size, report) {
     for (const run of RUNS[size]) {
-      const { members, toleranceMs, rounds } = run
-      const label = `${members} members, tolerance ${toleranceMs / 1000} s`
+      const { members, toleranceMs, rounds, strict } = run
+      const label = `${members} members, tolerance ${toleranceMs / 1000} s${strict ? ', strict' : ''}`
       report.progress(label)
       const cluster = await Cluster.start(run)
       const { pauses, suspected, failed } = await cluster.pause(toleranceMs - 1, rounds)
@@ -49,7 +52,8 @@ export const check: Check = {
       const worstMs = times.at(-1) as number
       report.figure(`${label}: silent host known to all, median`, (times[rounds >> 1] as number) / 1000, 's')
       report.figure(`${label}: silent host known to all, worst of ${rounds}`, worstMs / 1000, 's')
-      report.expect(worstMs <= toleranceMs + MARGIN_MS, `${label}: a silent host was known after ${worstMs} ms`)
+      const limitMs = toleranceMs + MARGIN_MS[strict ? 'strict' : 'default']
+      report.expect(worstMs <= limitMs, `${label}: a silent host was known after ${worstMs} ms`)
     }
     const control = await Cluster.start({ members: 20, toleranceMs: 3000, rounds: 10 })
     const { failed } = await control.pause(3999, 10)
@@ -66,18 +70,24 @@ class Cluster {
   readonly #suspected = new Set<string>()
   readonly #failed = new Set<string>()
 
-  constructor(seed: number) {
+  constructor(seed: number, strict: boolean) {
     const rng = new Rng(seed)
     this.#random = () => rng.next()
-    this.#net = virtualNetwork({ seed, loss: 0.01, trace: 'off', latency: { kind: 'uniform', minMs: 0.2, maxMs: 2 } })
+    this.#net = virtualNetwork({
+      seed,
+      strict,
+      loss: 0.01,
+      trace: 'off',
+      latency: { kind: 'uniform', minMs: 0.2, maxMs: 2 },
+    })
     this.#net.onNode((node) => {
       node.on('suspect', ({ name }) => this.#suspected.add(name))
       node.on('fail', ({ name }) => this.#failed.add(name))
     })
   }
 
-  static async start({ members, toleranceMs }: Run): Promise<Cluster> {
-    const cluster = new Cluster(members + toleranceMs)
+  static async start({ members, toleranceMs, strict = false }: Run): Promise<Cluster> {
+    const cluster = new Cluster(members + toleranceMs, strict)
     cluster.#nodes.push(...(await cluster.#net.createCluster(members, { pauseToleranceMs: toleranceMs })))
     await cluster.#settle()
     return cluster

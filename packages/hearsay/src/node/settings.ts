@@ -1,7 +1,8 @@
 import {
   badOption,
   checkOptions,
-  choices, DURATION,
+  choices,
+  DURATION,
   HearsayError,
   integers,
   numbers,

@@ -11,8 +11,14 @@ import type { MountLayers } from './layer-cluster.ts'
  * The member tables share their common data (docs/decisions/0009), which allows 10^5 nodes. A restarted node knows only
  * the nodes that are running at that time, as if it had already joined. If it also knew the crashed nodes, it would
  * reintroduce them to peers that have removed them.
+ *
+ * @param areHearsay - Whether the pause tolerance applies. Each node then stores its own list of all members.
  */
-export function preformedNodes(nodes: number, overrides: Partial<SwimOptions>): MountLayers<{ readonly swim: Swim }> {
+export function preformedNodes(
+  nodes: number,
+  overrides: Partial<SwimOptions>,
+  areHearsay = false,
+): MountLayers<{ readonly swim: Swim }> {
   const options = swimOptions('lan', overrides)
   const versions = BARE_VERSIONS
   const base = new MemberBase(
@@ -21,7 +27,12 @@ export function preformedNodes(nodes: number, overrides: Partial<SwimOptions>): 
   return (stack, env, sim) => {
     const members = new SharedMemberTable(base)
     if (sim.nodes[env.self]?.processes !== 1) removeCrashed(members, sim)
-    const identity = { node: base.name(env.self), versions, members }
+    const identity = {
+      node: base.name(env.self),
+      versions,
+      members,
+      ...(areHearsay && { wallClock: () => sim.now, isHearsay: () => true }),
+    }
     return { swim: stack.add(SWIM_TAGS, (own) => new Swim(own, options, identity)) }
   }
 }

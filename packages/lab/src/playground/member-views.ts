@@ -188,11 +188,16 @@ export class MemberViews {
     if (this.#detection === undefined)
       return emptyCurve('detection', 'Detection of the latest crash', 'Crash a node to see how the others detect it.')
     const { member, at, observers, suspected, failed } = this.#detection
-    const { probeIntervalMs: period, suspicionMult } = run.settings as {
+    const {
+      probeIntervalMs: period,
+      suspicionMult,
+      extensions,
+    } = run.settings as {
       probeIntervalMs: number
       suspicionMult: number
+      extensions: boolean
     }
-    const timeoutMs = suspicionMult * Math.max(1, log10(run.nodes)) * period
+    const timeoutMs = suspicionMult * (extensions ? 1 : Math.max(1, log10(run.nodes))) * period
     const endMs = Math.max(timeoutMs + 5 * period, ...failed.values(), ...suspected.values())
     const stepMs = STEP_MS * Math.ceil(endMs / STEP_MS / MAX_STEPS)
     const times = upTo(Math.ceil(endMs / stepMs) + 1).map((step) => step * stepMs)

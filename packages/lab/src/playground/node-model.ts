@@ -216,6 +216,7 @@ export class NodeModel implements Model {
         probeTimeoutMs: probeIntervalMs >> 1,
         indirectChecks,
         suspicionMult,
+        ...(!extensions && { pauseToleranceMs: 0 }),
         ...Object.fromEntries(flags),
       },
       reputation: features.quarantine ?? true,

@@ -82,7 +82,7 @@ const MEMBERSHIP = [
     'Suspicion timeout',
     [1, 4, 10],
     '×',
-    'The time to refute, in probe intervals times log10(nodes).',
+    'The time to refute, in probe intervals. Without hearsay’s extensions, times log10(nodes).',
   ),
   flag(
     'lifeguard',

@@ -190,7 +190,9 @@ export class Admission implements AdmissionRules {
       else unproven.set(table.node(row), state)
       if (!isDue || state.attempts === ATTEMPTS || budget-- <= 0) continue
       this.#challenge(table.view(row), ++state.attempts === 2 && options.streamPing)
-      state.dueAt = this.#period + (state.attempts === ATTEMPTS ? AUDIT.periods : Math.max(timeout, tolerancePeriods) / (ATTEMPTS - 1))
+      state.dueAt =
+        this.#period +
+        (state.attempts === ATTEMPTS ? AUDIT.periods : Math.max(timeout, tolerancePeriods) / (ATTEMPTS - 1))
     }
     table.removeWhere((row) => !this.isProven(row))
     if (rows.length > 0 || this.#unanswered >= AUDIT.newcomers) this.#challengeModeUntil = this.#period + QUIET_PERIODS

@@ -49,6 +49,8 @@ export class SwimContext {
   schedule: Schedule | undefined
   /** Increases when a member joins, changes its metadata or is gone. */
   revision = 0
+  /** When the latest ack arrived, however late. */
+  lastAckAt = 0
   readonly awareness: Awareness
   readonly counters: SwimCounters = new SwimCounters()
   readonly transports: TransportHealth
@@ -103,6 +105,11 @@ export class SwimContext {
   /** The pause tolerance in milliseconds, or 0 while memberlist's rules apply. */
   get toleranceMs(): number {
     return this.schedule?.isShared === true ? this.options.pauseToleranceMs : 0
+  }
+
+  /** Whether observers decide on suspects. That takes two members besides this node and the suspect. */
+  get hasObservers(): boolean {
+    return this.toleranceMs > 0 && this.size >= 4
   }
 
   get tolerancePeriods(): number {

@@ -39,12 +39,17 @@ export class Observers {
     this.#nextSequence = nextSequence
   }
 
-  poll(row: Row, suspicion: Suspicion): void {
+  /**
+   * Returns whether there are enough members to ask.
+   * @param isOverdue - Whether the suspicion has timed out. One nack then suffices, since it shows that this node works.
+   */
+  poll(row: Row, suspicion: Suspicion, isOverdue: boolean): boolean {
     const { env, table, node: sourceNode } = this.#context
     for (const [sequence, poll] of this.#polls) if (!this.#isOpen(poll)) this.#polls.delete(sequence)
     const observers = this.#context.sample(OBSERVERS, (other) => table.isAlive(other))
-    if (observers.length < MIN_OBSERVERS) return
-    const poll = { row, suspicion, startedAt: env.now(), missing: Math.floor(observers.length / 2) + 1 }
+    if (observers.length < (isOverdue ? 1 : MIN_OBSERVERS)) return false
+    const missing = isOverdue ? 1 : Math.floor(observers.length / 2) + 1
+    const poll = { row, suspicion, startedAt: env.now(), missing }
     const target = table.peer(row)
     const fields = (): Omit<Ping, 'tag'> => {
       const sequence = this.#nextSequence()
@@ -55,7 +60,9 @@ export class Observers {
     for (const observer of observers) {
       const request: IndirectPing = { ...fields(), tag: SWIM_TAGS.indirectPing, target, nack: true }
       this.#gossip.sendTo(table.peer(observer), request)
+      if (observers.length < OBSERVERS) this.#gossip.sendTo(table.peer(observer), request) // few votes can be spared
     }
+    return true
   }
 
   /** Returns the suspect, if this ack has ended its poll. */

@@ -1,4 +1,4 @@
-import { namedSeed, randomFloat } from 'hearsay-common'
+import { deriveSeed, hashText, randomFloat } from 'hearsay-common'
 import type { SwimContext } from './context.ts'
 import type { Row } from './members.ts'
 
@@ -58,8 +58,12 @@ export class ProbeSchedule {
     const { table, node, selfRow } = this.#context
     const rows = [...table.rows()].filter((row) => row !== selfRow && table.isLive(row))
     if (!rows.every((row) => this.#isHearsay(table.meta(row)))) return undefined
-    const own = namedSeed(0, node)
-    const ranked = rows.map((row) => ({ row, distance: (namedSeed(0, table.node(row)) - own) >>> 0 }))
+    const own = rankOf(node)
+    const ranked = rows.map((row) => ({ row, distance: (rankOf(table.node(row)) - own) >>> 0 }))
     return [selfRow, ...ranked.sort((a, b) => a.distance - b.distance).map(({ row }) => row)]
   }
+}
+
+function rankOf(node: string): number {
+  return deriveSeed(0, hashText(node) >>> 0) >>> 0
 }

@@ -50,7 +50,12 @@ export class Prober {
   #extraPings: BoundedMap<number, () => void> | undefined
   #ackPayload: (() => Uint8Array) | undefined
 
-  constructor(context: SwimContext, gossip: Gossiper, suspect: (suspect: Suspect, silentSince?: number) => void, removeDead: () => void) {
+  constructor(
+    context: SwimContext,
+    gossip: Gossiper,
+    suspect: (suspect: Suspect, silentSince?: number) => void,
+    removeDead: () => void,
+  ) {
     this.#context = context
     this.#gossip = gossip
     this.#suspect = suspect

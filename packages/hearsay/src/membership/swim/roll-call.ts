@@ -99,7 +99,8 @@ export class RollCall {
     if (this.#absent.size === 0) return true
     const timeout = this.#timeoutPeriods * (this.#present.size > 0 ? WITNESSED_TIMEOUT : 1)
     const tolerance = this.#context.tolerancePeriods + 2 + PASS_PERIODS // counted from the last member's first call
-    if (this.#period < Math.max(timeout, tolerance) || this.#period <= this.#lastAnswerPeriod + PASS_PERIODS) return false
+    if (this.#period < Math.max(timeout, tolerance) || this.#period <= this.#lastAnswerPeriod + PASS_PERIODS)
+      return false
     return [...this.#absent.values()].every(({ calls }) => calls >= MIN_CALLS)
   }
 

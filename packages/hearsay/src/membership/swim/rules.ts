@@ -187,14 +187,22 @@ export class StateRules {
     table.setState(selfRow, 'left', env.now())
   }
 
-  /** Sends the final notice to a suspect, or declares it dead once its time is up. */
-  onSuspicionTimer(row: Row): void {
-    const { table } = this.#context
+  /**
+   * Sends the final notice to a suspect, or declares it dead once its time is up. Among hearsay nodes, that takes the
+   * word of an observer until the maximum timeout, because this node may have missed the refutation.
+   * @param poll - Asks the observers, and returns whether there are any.
+   */
+  onSuspicionTimer(row: Row, poll: (suspicion: Suspicion) => boolean): void {
+    const { table, env, options, hasObservers, awareness, lastAckAt } = this.#context
     const suspicion = table.suspicion(row)
     if (suspicion === undefined || table.state(row) !== 'suspect') return
-    if (this.#notifier.sendFinalNotice(row, suspicion)) {
-      this.#arm(row, suspicion)
-    } else this.declareDead(row)
+    if (!this.#notifier.sendFinalNotice(row, suspicion)) {
+      // a node whose probes fail although acks still arrive is behind with its messages
+      const graceMs = suspicion.graceMs(env.now(), awareness.score > 0 ? lastAckAt : 0)
+      if (!hasObservers || graceMs <= 0 || !poll(suspicion)) return void this.declareDead(row)
+      suspicion.extend(env.now(), Math.min(graceMs, awareness.scale(POLL_RETRY_PERIODS * options.probeIntervalMs)))
+    }
+    this.#arm(row, suspicion)
   }
 
   /** Applies and gossips this node's verdict on a suspect, and returns it. */
@@ -295,16 +303,17 @@ export class StateRules {
   }
 
   #startSuspicion(row: Row, suspect: Suspect): void {
-    const { table, env, options, size, toleranceMs, areRecordsSigned } = this.#context
+    const { table, env, options, size, toleranceMs, hasObservers, areRecordsSigned } = this.#context
     const timeoutMs = suspicionTimeoutMs(options.suspicionMult, size, options.probeIntervalMs)
-    const isPolled = toleranceMs > 0 && size >= MIN_POLLED_SIZE
     // the timeout only backs up the observers, so it must not expire before they have answered
-    const minMs = isPolled ? Math.max(timeoutMs, toleranceMs + 2 * options.probeTimeoutMs) : toleranceMs || timeoutMs
+    const minMs = hasObservers
+      ? Math.max(timeoutMs, toleranceMs + 2 * options.probeTimeoutMs)
+      : toleranceMs || timeoutMs
     const maxMs = Math.max(minMs, timeoutMs * options.suspicionMaxTimeoutMult)
     const k = options.dynamicSuspicion ? expectedConfirmations(options.suspicionMult, size) : 0
     const suspicion = new Suspicion(suspect.from, env.now(), k, minMs, maxMs)
     // the accusers poll sooner, and their verdict spares the others the poll, except in strict mode
-    if (isPolled) suspicion.pollAt = env.now() + toleranceMs + (areRecordsSigned ? 0 : options.probeTimeoutMs)
+    if (hasObservers) suspicion.pollAt = env.now() + toleranceMs + (areRecordsSigned ? 0 : options.probeTimeoutMs)
     this.#arm(row, suspicion)
     table.setSuspicion(row, suspicion)
     if (this.#isVoter(suspect.from)) this.#addWitness(row, suspicion, suspect)
@@ -375,8 +384,8 @@ export class StateRules {
 /** The limit on names with a rejected claim. A claimant that is forgotten gets the name at its next push-pull. */
 const MAX_CLAIMANTS = 1024
 
-/** The smallest cluster with two observers besides the accuser and the suspect. */
-const MIN_POLLED_SIZE = 4
+/** The probe intervals after which a poll without a verdict is repeated, once the suspicion has timed out. */
+const POLL_RETRY_PERIODS = 4
 
 /** When witnesses run their final check, as a fraction of the shortened suspicion timeout. */
 const FINAL_CHECK_FRACTION = 0.8

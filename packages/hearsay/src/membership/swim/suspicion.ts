@@ -27,6 +27,7 @@ export class Suspicion {
   #firstWitness: string | undefined
   #secondWitness: string | undefined
   #timeoutCapMs: number | undefined
+  #extendedMs = 0
 
   /** @param k - The number of confirmations that reduces the timeout to `minMs`. */
   constructor(accuser: string, startedAt: number, k: number, minMs: number, maxMs: number) {
@@ -76,9 +77,22 @@ export class Suspicion {
     this.#timeoutCapMs = totalMs
   }
 
+  /**
+   * Returns for how many more milliseconds the deadline can be put off: until the maximum timeout has passed since the
+   * start or since `since`, unless the process is known to have exited.
+   */
+  graceMs(now: number, since: number): number {
+    return this.#timeoutCapMs === undefined ? Math.floor(Math.max(this.#startedAt, since) + this.#maxMs - now) : 0
+  }
+
+  /** Moves the deadline to `ms` from now. */
+  extend(now: number, ms: number): void {
+    this.#extendedMs = this.elapsedMs(now) + ms
+  }
+
   /** Returns the milliseconds until the deadline. 0 or less means that it has passed. */
   remainingMs(now: number): number {
-    const total = dynamicSuspicionMs(this.#confirmations, this.#k, this.#minMs, this.#maxMs)
+    const total = Math.max(this.#extendedMs, dynamicSuspicionMs(this.#confirmations, this.#k, this.#minMs, this.#maxMs))
     return Math.min(total, this.#timeoutCapMs ?? total) - this.elapsedMs(now)
   }
 

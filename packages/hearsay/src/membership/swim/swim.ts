@@ -38,6 +38,7 @@ import { Prober } from './prober.ts'
 import { PushPullExchange, type StateProvider, type WaitingExchange } from './push-pull.ts'
 import { RollCall } from './roll-call.ts'
 import { StateRules } from './rules.ts'
+import type { Suspicion } from './suspicion.ts'
 import { SERF_VERSIONS } from './versions.ts'
 
 const NO_META = new Uint8Array(0)
@@ -365,6 +366,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         this.#prober.failuresInARow = 0 // a late ack means that this node or the network is slow, not that members are gone
         this.#rollCall?.onAck(message.sequence)
         this.#admission?.onAck(message.sequence)
+        this.#context.lastAckAt = this.#context.env.now()
         this.#onObserverAck(message.sequence)
         return this.#prober.onAck(from, message)
       case SWIM_TAGS.indirectPing:
@@ -398,10 +400,11 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     if (kind === TIMER.probeTick && !this.#context.leaving) this.#admission?.onPeriod()
     if (kind === TIMER.gossip) this.#gossip.onTimer()
     else if (kind === TIMER.pushPull) this.#exchange.onTimer()
-    else if (kind === TIMER.suspicion) this.#rules.onSuspicionTimer(key)
+    else if (kind === TIMER.suspicion)
+      this.#rules.onSuspicionTimer(key, (suspicion) => this.#poll(key, suspicion, true))
     else if (kind === TIMER.leave) this.#emitLeft()
     else if (kind === TIMER.finalCheck) this.#finalCheck(key)
-    else if (kind === TIMER.poll) this.#poll(key)
+    else if (kind === TIMER.poll) this.#onPollTimer(key)
     else if (kind === TIMER.reclaim) this.#rules.onReclaimTimer(key)
     else this.#prober.onTimer(kind, key)
     if (kind === TIMER.probeTick) this.#advanceRollCall()
@@ -494,13 +497,16 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     if (verdicts.length > 0 && table.live === 1) table.removeWhere(() => true)
   }
 
-  #poll(row: Row): void {
-    const { table, toleranceMs, leaving } = this.#context
+  #onPollTimer(row: Row): void {
+    const { table, hasObservers, leaving } = this.#context
     const suspicion = table.suspicion(row)
-    if (suspicion === undefined || toleranceMs === 0 || leaving) return
+    if (suspicion !== undefined && hasObservers && !leaving) this.#poll(row, suspicion, false)
+  }
+
+  #poll(row: Row, suspicion: Suspicion, isOverdue: boolean): boolean {
     suspicion.pollAt = Number.POSITIVE_INFINITY
     this.#observers ??= new Observers(this.#context, this.#gossip, () => this.#prober.nextSequence())
-    this.#observers.poll(row, suspicion)
+    return this.#observers.poll(row, suspicion, isOverdue)
   }
 
   #onObserverAck(sequence: number): void {

@@ -36,6 +36,7 @@ describe('optionsFromEnv()', () => {
     ['HEARSAY_KEY_FILE', 'no-such-file', /cannot be read/],
     ['HEARSAY_TAGS', 'web', /KEY=VALUE/],
     ['HEARSAY_PROFILE', 'lam', /one of lan, wan, local/],
+    ['HEARSAY_PAUSE_TOLERANCE_MS', '0s', /pauseToleranceMs/],
     ['HEARSAY_PORT_COUNT', '0', /an integer from 1/],
     ['HEARSAY_PARTITION', 'expected=many', /must be a number/],
     ['HEARSAY_COMPRESS', 'maybe', /true or false/],

@@ -37,7 +37,13 @@ export async function readFileSettings(file: string): Promise<FileSettings> {
   }
 }
 
-function simulated({ profile, swim, pauseToleranceMs = swim?.pauseToleranceMs, accrual, broadcasts }: AgentSettings): FileSettings {
+function simulated({
+  profile,
+  swim,
+  pauseToleranceMs = swim?.pauseToleranceMs,
+  accrual,
+  broadcasts,
+}: AgentSettings): FileSettings {
   return {
     swim: swimOptions(profile, { ...swim, pauseToleranceMs }),
     ...(accrual && { accrual: accrualOptions(accrual) }),

@@ -50,7 +50,8 @@ export class SwimCluster extends LayerCluster<Swim> {
     const gated = (env: Env, create: LayerFactory): Layer =>
       (this.#gates[env.self] = gate(env, (own) => wrap(own, create)))
     super({ seed, nodes: size, network, trace: 'off', sizes: 'real', wrap: gated }, (stack, _, sim) =>
- mountSwim(stack, options.swim?.pauseToleranceMs ? { ...setup, wallClock: () => sim.now } : setup))
+      mountSwim(stack, options.swim?.pauseToleranceMs ? { ...setup, wallClock: () => sim.now } : setup),
+    )
     this.start(startsAt)
     if (startsAt === undefined) for (const swim of this.layers) introduce(swim, size, BARE_VERSIONS)
   }

@@ -1,5 +1,5 @@
 import { PROFILES, type SwimOptions } from 'hearsay'
-import { pushPullIntervalMs, retransmitLimit, suspicionTimeoutMs, swimOptions } from 'hearsay/unstable'
+import { pushPullIntervalMs, retransmitLimit, swimOptions } from 'hearsay/unstable'
 import { type Conditions, LATENCIES_PER_PROBE, MAX_PROBE_INTERVAL_MS, type Targets } from './conditions.ts'
 
 /** Candidate settings, as overrides of the LAN profile. */
@@ -58,12 +58,11 @@ function distanceFromDefaults(settings: Settings): number {
 export function estimate(settings: Settings, conditions: Conditions): Estimate {
   const { nodes } = conditions
   const options = swimOptions('lan', settings)
-  const { probeIntervalMs, suspicionMult, gossipIntervalMs, gossipNodes } = options
+  const { probeIntervalMs, pauseToleranceMs, gossipIntervalMs, gossipNodes } = options
   const rounds = Math.log(nodes) / Math.log(1 + gossipNodes) + 2
   const eventMs = rounds * (gossipIntervalMs / 4)
-  const suspicion = suspicionTimeoutMs(suspicionMult, nodes, probeIntervalMs)
   return {
-    detectMs: 1.6 * probeIntervalMs + suspicion + eventMs,
+    detectMs: 1.6 * probeIntervalMs + pauseToleranceMs, // the wait for a probe, its helpers and the observers
     bytesPerSecond: bytesPerSecond(options, conditions),
     eventMs,
   }

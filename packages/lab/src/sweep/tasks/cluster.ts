@@ -30,8 +30,9 @@ export function formCluster(options: ClusterOptions, restMs: number): LayerClust
   const { nodes, seed, loss, latencyMs } = options
   const latency = { kind: 'uniform', minMs: latencyMs / 2, maxMs: latencyMs * 1.5 } as const
   const setup = { swim: swimOptions('lan', options.swim), joining: JOINING }
-  const cluster = new LayerCluster({ seed, nodes, network: { latency, loss }, trace: 'off', sizes: 'real' }, (stack, _, clock) =>
-    mountMembership(stack, { ...setup, wallClock: () => clock.now }),
+  const cluster = new LayerCluster(
+    { seed, nodes, network: { latency, loss }, trace: 'off', sizes: 'real' },
+    (stack, _, clock) => mountMembership(stack, { ...setup, wallClock: () => clock.now }),
   ).start()
   const { sim, layers } = cluster
   if (!sim.runUntil(() => layers.every(({ swim }) => swim.liveCount === nodes), FORMATION_TIMEOUT_MS, 100)) {

@@ -1,0 +1,123 @@
+import { describe, expect, it } from 'vitest'
+import { alive, name, NOTHING, sentWithTag } from '../../../../../test/support/swim-fixture.ts'
+import type { PeerId } from '../../core/env.ts'
+import { RecordingEnv } from '../../core/recording-env.ts'
+import { virtualNetwork } from '../../testing/index.ts'
+import { type IndirectPing, SWIM_TAGS } from './messages.ts'
+import { swimOptions } from './options.ts'
+import { Swim } from './swim.ts'
+import { SERF_VERSIONS } from './versions.ts'
+
+/** A node among 20 members, with a suspicion of "a". Its own probes are acked, and its tolerance is 1 s. */
+class Judge {
+  readonly env = new RecordingEnv()
+  readonly swim: Swim
+  /** The requests to the observers of "a". */
+  readonly requests: { to: PeerId; message: IndirectPing }[] = []
+
+  constructor(accusers: readonly string[], hasSerfMember = false) {
+    const options = swimOptions('lan', { pushPullIntervalMs: 0, pauseToleranceMs: 1000, probeSuspectsFirst: false })
+    const wallClock = (): number => this.env.now()
+    this.swim = new Swim(this.env, options, { node: 'self', wallClock, isHearsay: (meta) => meta.length === 0 })
+    this.swim.start()
+    for (let peer = 1; peer < 20; peer++) alive(this.swim, peer, 1)
+    const meta = hasSerfMember ? Uint8Array.of(1) : NOTHING
+    const last = { node: name(20), peer: 20 as PeerId, incarnation: 1, meta, versions: SERF_VERSIONS }
+    this.swim.onMessage(last.peer, { tag: SWIM_TAGS.alive, ...last })
+    this.advance(1000)
+    for (const from of accusers)
+      this.swim.onMessage(2 as PeerId, { tag: SWIM_TAGS.suspect, node: 'a', incarnation: 1, from })
+  }
+
+  get state(): string | undefined {
+    return this.swim.find('a')?.state
+  }
+
+  advance(ms: number): void {
+    for (let elapsed = 0; elapsed < ms; elapsed += 50) {
+      const { probes } = this.swim.counters
+      this.env.advance(this.swim, 50)
+      const sent = this.env.takeSent()
+      this.requests.push(...sentWithTag<IndirectPing>(sent, SWIM_TAGS.indirectPing))
+      if (this.swim.counters.probes === probes) continue
+      for (const { to, message } of sentWithTag<IndirectPing>(sent, SWIM_TAGS.ping))
+        this.swim.onMessage(to, { tag: SWIM_TAGS.ack, sequence: message.sequence, payload: NOTHING })
+    }
+  }
+
+  /** Delivers the replies of observers, by their position. */
+  reply(kind: 'ack' | 'nack', ...observers: number[]): void {
+    for (const observer of observers) {
+      const { to, message } = this.requests[observer] as Judge['requests'][number]
+      this.swim.onMessage(to, { tag: SWIM_TAGS[kind], sequence: message.sequence, payload: NOTHING })
+    }
+  }
+}
+
+const CONFIRMED = ['b', 'c', 'd']
+
+describe('observers', () => {
+  it('declare a suspect dead by a majority, in which each counts once', () => {
+    const judge = new Judge(CONFIRMED)
+    judge.advance(1900)
+    judge.reply('nack', 0, 0, 0, 1)
+    expect(judge.state).toBe('suspect')
+    judge.reply('nack', 2)
+    expect(judge.state).toBe('dead')
+  })
+
+  it('acquit a suspect that one of them reaches', () => {
+    const judge = new Judge(CONFIRMED)
+    judge.advance(1900)
+    judge.reply('ack', 0)
+    judge.reply('nack', 1, 2, 3, 4)
+    expect(judge.state).toBe('suspect')
+  })
+
+  it('cannot get ahead of an ack with premature nacks', () => {
+    const judge = new Judge(CONFIRMED)
+    judge.advance(1550)
+    judge.reply('nack', 0, 1, 2, 3, 4)
+    expect(judge.state).toBe('suspect')
+  })
+
+  it('are not asked about the accusations of one member', () => {
+    const judge = new Judge(['b', 'b', 'b'])
+    judge.advance(30_000)
+    expect([judge.state, judge.requests]).toEqual(['suspect', []])
+  })
+
+  it('must be heard from before a confirmed suspicion times out', () => {
+    const judge = new Judge(CONFIRMED)
+    judge.advance(8000)
+    expect(judge.state).toBe('suspect')
+    judge.reply('nack', judge.requests.length - 1)
+    expect(judge.state).toBe('dead')
+  })
+
+  it('have no part in a cluster with a Serf member', () => {
+    const judge = new Judge(CONFIRMED, true)
+    judge.advance(5200) // 4 × log10(21) s is 5.29 s
+    expect(judge.state).toBe('suspect')
+    judge.advance(100)
+    expect([judge.state, judge.requests]).toEqual(['dead', []])
+  })
+})
+
+describe('the pause tolerance', () => {
+  it.each([
+    { members: 2, paused: 1, strict: false },
+    { members: 5, paused: 1, strict: true },
+    { members: 8, paused: 6, strict: false },
+  ])('holds for $paused of $members members (strict: $strict)', async ({ members, paused, strict }) => {
+    const net = virtualNetwork({ strict })
+    const nodes = await net.createCluster(members, { pauseToleranceMs: 40_000, broadcasts: false })
+    const failed: string[] = []
+    for (const node of nodes) node.on('fail', (member) => failed.push(member.name))
+    await net.advance(6000)
+    for (const node of nodes.slice(0, paused)) net.pause(node)
+    await net.advance(40_000)
+    expect(failed).toEqual([])
+    await net.until(() => failed.length > 0, paused === 1 ? 3000 : 20_000)
+  })
+})
