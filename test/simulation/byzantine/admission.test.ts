@@ -70,7 +70,7 @@ describe.each([true, false])('with admission: %s', (admission) => {
   })
 
   it(`shortening a suspicion with invented confirmations ${outcome}`, async () => {
-    const { net, attacks, a, b } = await cluster(3, { admission })
+    const { net, attacks, a, b } = await cluster(3, { admission, swim: { pauseToleranceMs: 0 } }) // observers also stop it
     await net.advance(5000)
     net.pause(b)
     attacks.confirmSuspicion('a', 'b', ['ghost-1', 'ghost-2', 'ghost-3'])

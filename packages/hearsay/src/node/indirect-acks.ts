@@ -23,7 +23,7 @@ const MAX_PROBES = 2048
 export class IndirectAcks {
   readonly #signatures: Signatures
   readonly #instance: number
-  /** The targets of this node's own pings, by sequence number. */
+  /** The targets of this node's pings, including those that it sends as a helper, by sequence number. */
   readonly #targets = new BoundedMap<number, string>(MAX_PROBES)
   /** The challenge or proof for the next ping or ack, if the message that is being handled causes one. */
   #challenge: string | undefined
@@ -59,8 +59,8 @@ export class IndirectAcks {
 
   /** Returns a message as it must be sent. */
   prepare(message: SwimMessage): SwimMessage {
-    if (message.tag === SWIM_TAGS.ping && this.#challenge) return { ...message, sourceNode: this.#challenge }
     if (isPing(message) && message.node !== '') this.#targets.set(message.sequence, message.node)
+    if (message.tag === SWIM_TAGS.ping && this.#challenge) return { ...message, sourceNode: this.#challenge }
     return message.tag === SWIM_TAGS.ack && this.#proof ? { ...message, payload: this.#proof } : message
   }
 }

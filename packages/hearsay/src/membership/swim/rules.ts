@@ -193,12 +193,14 @@ export class StateRules {
    * @param poll - Asks the observers, and returns whether there are any.
    */
   onSuspicionTimer(row: Row, poll: (suspicion: Suspicion) => boolean): void {
-    const { table, env, options, hasObservers, awareness, lastAckAt } = this.#context
+    const { table, env, options, hasObservers, awareness, lastAckAt, areRecordsSigned } = this.#context
     const suspicion = table.suspicion(row)
     if (suspicion === undefined || table.state(row) !== 'suspect') return
     if (!this.#notifier.sendFinalNotice(row, suspicion)) {
-      // a node whose probes fail although acks still arrive is behind with its messages
-      const graceMs = suspicion.graceMs(env.now(), awareness.score > 0 ? lastAckAt : 0)
+      // A node whose probes fail although acks still arrive is behind with its messages, unless members lie to it.
+      const isBehind =
+        awareness.score > 0 && env.now() - lastAckAt < suspicion.elapsedMs(env.now()) && !areRecordsSigned
+      const graceMs = suspicion.graceMs(env.now(), isBehind ? BACKLOG_TIMEOUTS : 1)
       if (!hasObservers || graceMs <= 0 || !poll(suspicion)) return void this.declareDead(row)
       suspicion.extend(env.now(), Math.min(graceMs, awareness.scale(POLL_RETRY_PERIODS * options.probeIntervalMs)))
     }
@@ -386,6 +388,8 @@ const MAX_CLAIMANTS = 1024
 
 /** The probe intervals after which a poll without a verdict is repeated, once the suspicion has timed out. */
 const POLL_RETRY_PERIODS = 4
+/** How many maximum timeouts a node waits for an observer while it is behind with its messages. */
+const BACKLOG_TIMEOUTS = 3
 
 /** When witnesses run their final check, as a fraction of the shortened suspicion timeout. */
 const FINAL_CHECK_FRACTION = 0.8

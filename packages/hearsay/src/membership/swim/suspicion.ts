@@ -77,12 +77,9 @@ export class Suspicion {
     this.#timeoutCapMs = totalMs
   }
 
-  /**
-   * Returns for how many more milliseconds the deadline can be put off: until the maximum timeout has passed since the
-   * start or since `since`, unless the process is known to have exited.
-   */
-  graceMs(now: number, since: number): number {
-    return this.#timeoutCapMs === undefined ? Math.floor(Math.max(this.#startedAt, since) + this.#maxMs - now) : 0
+  /** Returns the milliseconds until `times` the maximum timeout has passed, or 0 if the process is known to have exited. */
+  graceMs(now: number, times: number): number {
+    return this.#timeoutCapMs === undefined ? Math.floor(times * this.#maxMs - this.elapsedMs(now)) : 0
   }
 
   /** Moves the deadline to `ms` from now. */
