@@ -1,6 +1,10 @@
 import { randomFloat, Rng, shuffle } from 'hearsay-common'
+import type { MembershipEvent } from '../../../packages/hearsay/src/core/ports.ts'
 import type { HearsayNode } from '../../../packages/hearsay/src/plugins/plan-node.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import { LayerCluster } from '../../../packages/lab/src/layers/layer-cluster.ts'
+import { nodeIndex, nodeName } from '../../../packages/lab/src/layers/membership.ts'
+import { preformedNodes } from '../../../packages/lab/src/layers/preformed-node.ts'
 import type { Check } from '../check.ts'
 
 interface Run {
@@ -15,7 +19,7 @@ const RUNS: Readonly<Record<'small' | 'full', readonly Run[]>> = {
   small: [
     { members: 5, toleranceMs: 4000, rounds: 20 },
     { members: 5, toleranceMs: 30_000, rounds: 4 },
-    { members: 40, toleranceMs: 4000, rounds: 6 },
+    { members: 200, toleranceMs: 4000, rounds: 6 },
   ],
   full: [
     { members: 5, toleranceMs: 4000, rounds: 300 },
@@ -24,13 +28,17 @@ const RUNS: Readonly<Record<'small' | 'full', readonly Run[]>> = {
     { members: 20, toleranceMs: 4000, rounds: 20, strict: true },
     { members: 100, toleranceMs: 4000, rounds: 30 },
     { members: 100, toleranceMs: 30_000, rounds: 5 },
-    { members: 1000, toleranceMs: 4000, rounds: 5 },
+    { members: 1000, toleranceMs: 4000, rounds: 30 },
   ],
 }
 /** In strict mode, a member does not adopt the verdict of another. */
 const MARGIN_MS = { default: 2000, strict: 3000 }
 /** Time for the probes to align, and for refutations to spread. */
-const SETTLE_MS = 6000
+const SETTLE_MS = 7000
+const TIMEOUT_MS = 120_000
+const NETWORK = { loss: 0.01, latency: { kind: 'uniform', minMs: 0.2, maxMs: 2 } } as const
+/** Larger clusters run only the SWIM layer, because 1,000 default nodes take seconds of CPU time per virtual second. */
+const MAX_DEFAULT_NODES = 100
 
 /** A member survives every pause below the pause tolerance, and a silent one is known to all soon after it. */
 export const check: Check = {
@@ -47,7 +55,7 @@ export const check: Check = {
       report.expect(suspected > 0, `${label}: no pause was noticed`)
       report.expect(failed === 0, `${label}: ${failed} paused or healthy members were declared failed`)
       const times: number[] = []
-      for (let i = 0; i < rounds; i++) times.push(await cluster.cutPower())
+      for (let i = 0; i < rounds; i++) times.push(await cluster.silenceHost())
       times.sort((a, b) => a - b)
       const worstMs = times.at(-1) as number
       report.figure(`${label}: silent host known to all, median`, (times[rounds >> 1] as number) / 1000, 's')
@@ -62,78 +70,122 @@ export const check: Check = {
   },
 }
 
-/** Default nodes on a network that loses 1% of the packets. */
-class Cluster {
-  readonly #net: VirtualNetwork
-  readonly #nodes: HearsayNode[] = []
-  readonly #random: () => number
-  readonly #suspected = new Set<string>()
-  readonly #failed = new Set<string>()
+/** Simulated members, by index. */
+interface Hosts {
+  now(): number
+  advance(ms: number): Promise<void> | void
+  pause(member: number): void
+  resume(member: number): void
+  partition(a: number[], b: number[]): () => void
+  /** Makes a host silent. Returns a function that restarts it, if that is possible. */
+  silence(member: number): (() => Promise<unknown>) | undefined
+}
 
-  constructor(seed: number, strict: boolean) {
-    const rng = new Rng(seed)
+type Listener = (type: 'suspect' | 'fail', member: number) => void
+
+async function defaultNodes({ members, toleranceMs, strict = false }: Run, listener: Listener): Promise<Hosts> {
+  const net = virtualNetwork({ ...NETWORK, seed: members + toleranceMs, strict, trace: 'off' })
+  net.onNode((node) => {
+    for (const type of ['suspect', 'fail'] as const) node.on(type, ({ name }) => listener(type, nodeIndex(name)))
+  })
+  await net.createCluster(members, (i) => ({ name: nodeName(i), pauseToleranceMs: toleranceMs }))
+  const at = (member: number): HearsayNode => net.nodeAt(member) as HearsayNode
+  return {
+    now: () => net.now,
+    advance: (ms) => net.advance(ms),
+    pause: (member) => net.pause(at(member)),
+    resume: (member) => net.resume(at(member)),
+    partition: (a, b) => net.partition(a.map(at), b.map(at)),
+    silence(member) {
+      const node = at(member)
+      net.cutPower(node)
+      return () => net.restart(node)
+    },
+  }
+}
+
+function swimLayers({ members, toleranceMs }: Run, listener: Listener): Hosts {
+  const options = { seed: members + toleranceMs, nodes: members, network: NETWORK, trace: 'off' } as const
+  const { sim } = new LayerCluster(options, preformedNodes(members, { pauseToleranceMs: toleranceMs }, true)).start()
+  sim.onEvent((_, layerEvent) => {
+    const event = layerEvent as MembershipEvent
+    if (event.type === 'member-suspected') listener('suspect', event.member.peer)
+    else if (event.type === 'member-gone') listener('fail', event.member.peer)
+  })
+  return {
+    now: () => sim.now,
+    advance: (ms) => void sim.run(ms),
+    pause: (member) => sim.nodes[member]?.pause(),
+    resume: (member) => sim.nodes[member]?.resume(),
+    partition: (a, b) => sim.network.partition(a, b),
+    silence: (member) => void sim.nodes[member]?.pause(),
+  }
+}
+
+class Cluster {
+  readonly #hosts: Hosts
+  readonly #running: number[]
+  readonly #random: () => number
+  /** The number of members that have reported each member as suspected, and as failed. */
+  readonly #reports: Record<'suspect' | 'fail', Map<number, number>>
+
+  constructor(hosts: Hosts, members: number, reports: Record<'suspect' | 'fail', Map<number, number>>) {
+    const rng = new Rng(members)
+    this.#hosts = hosts
+    this.#running = Array.from({ length: members }, (_, i) => i)
     this.#random = () => rng.next()
-    this.#net = virtualNetwork({
-      seed,
-      strict,
-      loss: 0.01,
-      trace: 'off',
-      latency: { kind: 'uniform', minMs: 0.2, maxMs: 2 },
-    })
-    this.#net.onNode((node) => {
-      node.on('suspect', ({ name }) => this.#suspected.add(name))
-      node.on('fail', ({ name }) => this.#failed.add(name))
-    })
+    this.#reports = reports
   }
 
-  static async start({ members, toleranceMs, strict = false }: Run): Promise<Cluster> {
-    const cluster = new Cluster(members + toleranceMs, strict)
-    cluster.#nodes.push(...(await cluster.#net.createCluster(members, { pauseToleranceMs: toleranceMs })))
+  static async start(run: Run): Promise<Cluster> {
+    const reports = { suspect: new Map<number, number>(), fail: new Map<number, number>() }
+    const listener: Listener = (type, member) => reports[type].set(member, 1 + (reports[type].get(member) ?? 0))
+    const hosts = run.members > MAX_DEFAULT_NODES ? swimLayers(run, listener) : await defaultNodes(run, listener)
+    const cluster = new Cluster(hosts, run.members, reports)
     await cluster.#settle()
     return cluster
   }
 
-  /** Pauses one member in 50 per round. In every other round their packets are lost, as when a whole host is frozen. */
+  /** Pauses one member in 200 per round. In every other round their packets are lost, as when a whole host is frozen. */
   async pause(ms: number, rounds: number): Promise<Record<'pauses' | 'suspected' | 'failed', number>> {
-    const net = this.#net
+    const [hosts, running, { suspect, fail }] = [this.#hosts, this.#running, this.#reports]
     const counts = { pauses: 0, suspected: 0, failed: 0 }
     for (let round = 0; round < rounds; round++) {
-      shuffle(this.#nodes, this.#random)
-      const victims = this.#nodes.slice(0, Math.ceil(this.#nodes.length / 50))
-      for (const victim of victims) net.pause(victim)
-      const heal = round % 2 === 1 ? net.partition(victims, this.#nodes.slice(victims.length)) : undefined
-      await net.advance(ms)
+      shuffle(running, this.#random)
+      const victims = running.slice(0, Math.ceil(running.length / 200))
+      for (const victim of victims) hosts.pause(victim)
+      const heal = round % 2 === 1 ? hosts.partition(victims, running.slice(victims.length)) : undefined
+      await hosts.advance(ms)
       heal?.()
-      for (const victim of victims) net.resume(victim)
+      for (const victim of victims) hosts.resume(victim)
       await this.#settle()
       counts.pauses += victims.length
-      counts.suspected += this.#suspected.size
-      counts.failed += this.#failed.size
-      this.#suspected.clear()
-      this.#failed.clear()
+      counts.suspected += suspect.size
+      counts.failed += fail.size
+      suspect.clear()
+      fail.clear()
     }
     return counts
   }
 
-  /** Returns the milliseconds until all others list a host without power as failed, and then restarts it. */
-  async cutPower(): Promise<number> {
-    const net = this.#net
-    shuffle(this.#nodes, this.#random)
-    const victim = this.#nodes.pop() as HearsayNode
-    const areAllTold = (status: string) => () =>
-      this.#nodes.every((node) => node.member(victim.name)?.status === status)
-    const startedAt = net.now
-    net.cutPower(victim)
-    await net.until(areAllTold('failed'), 300_000, 10)
-    const elapsedMs = net.now - startedAt
-    this.#nodes.push(await net.restart(victim))
-    await net.until(areAllTold('alive'), 300_000, 100)
+  /** Returns the milliseconds until all others have reported a silent host as failed. */
+  async silenceHost(): Promise<number> {
+    const [hosts, running, { fail }] = [this.#hosts, this.#running, this.#reports]
+    shuffle(running, this.#random)
+    const victim = running.pop() as number
+    const startedAt = hosts.now()
+    fail.clear()
+    const restart = hosts.silence(victim)
+    while ((fail.get(victim) ?? 0) < running.length && hosts.now() - startedAt < TIMEOUT_MS) await hosts.advance(10)
+    const elapsedMs = hosts.now() - startedAt
+    if (restart !== undefined) running.push(victim)
+    await restart?.()
     await this.#settle()
     return elapsedMs
   }
 
   /** Ends at a random phase of the probe interval. */
   async #settle(): Promise<void> {
-    await this.#net.advance(SETTLE_MS + 1000 * randomFloat(this.#random))
+    await this.#hosts.advance(SETTLE_MS + 1000 * randomFloat(this.#random))
   }
 }

@@ -130,6 +130,9 @@ export class StateRules {
     this.onSuspect(suspect, row)
     const suspicion = table.isLiveUpTo(row, suspect.incarnation) ? table.suspicion(row) : undefined
     if (silentSince === undefined || suspicion === undefined || !Number.isFinite(suspicion.pollAt)) return
+    // the first accuser polls first, and in gossip the next confirmation can replace this one
+    const accuser = table.find(suspicion.accuser)
+    if (table.isLive(accuser)) this.#notifier.notify(accuser, suspect)
     suspicion.pollAt = Math.min(suspicion.pollAt, silentSince + toleranceMs)
     this.#arm(row, suspicion)
   }

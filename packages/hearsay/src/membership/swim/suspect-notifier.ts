@@ -26,7 +26,7 @@ export class SuspectNotifier {
     this.#sendTo = sendTo
   }
 
-  /** Notifies a member that this node suspects it, or that another node claims its name. */
+  /** Notifies a member of a suspicion that this node has, or that another node claims its name. */
   notify(row: Row, message: Suspect | Alive): void {
     const { table, selfRow, options } = this.#context
     if (options.notifySuspects && row !== selfRow) this.#sendTo(table.peer(row), message)

@@ -17,7 +17,7 @@ export class Suspicion {
   readonly #minMs: number
   readonly #maxMs: number
   readonly #startedAt: number
-  readonly #accuser: string
+  readonly accuser: string
   // The names needed with memberlist's default settings are stored inline. Large simulations hold millions of
   // suspicions, and each array would add two cache misses.
   #confirmations = 0
@@ -31,7 +31,7 @@ export class Suspicion {
 
   /** @param k - The number of confirmations that reduces the timeout to `minMs`. */
   constructor(accuser: string, startedAt: number, k: number, minMs: number, maxMs: number) {
-    this.#accuser = accuser
+    this.accuser = accuser
     this.#startedAt = startedAt
     this.#k = k
     this.#minMs = minMs
@@ -50,7 +50,7 @@ export class Suspicion {
 
   /** Counts an independent confirmation. Returns whether it was new and still needed. */
   confirm(from: string): boolean {
-    if (this.missing <= 0 || from === this.#accuser || from === this.#firstConfirmer) return false
+    if (this.missing <= 0 || from === this.accuser || from === this.#firstConfirmer) return false
     if (this.#laterConfirmers?.includes(from)) return false
     this.#confirmations++
     if (this.#firstConfirmer === undefined) this.#firstConfirmer = from
