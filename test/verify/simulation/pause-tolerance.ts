@@ -86,7 +86,8 @@ type Listener = (type: 'suspect' | 'fail', member: number) => void
 async function defaultNodes({ members, toleranceMs, strict = false }: Run, listener: Listener): Promise<Hosts> {
   const net = virtualNetwork({ ...NETWORK, seed: members + toleranceMs, strict, trace: 'off' })
   net.onNode((node) => {
-    for (const type of ['suspect', 'fail'] as const) node.on(type, ({ name }) => listener(type, nodeIndex(name)))
+    node.on('suspect', ({ name }) => listener('suspect', nodeIndex(name)))
+    node.on('fail', ({ name }) => listener('fail', nodeIndex(name)))
   })
   await net.createCluster(members, (i) => ({ name: nodeName(i), pauseToleranceMs: toleranceMs }))
   const at = (member: number): HearsayNode => net.nodeAt(member) as HearsayNode
@@ -114,11 +115,14 @@ function swimLayers({ members, toleranceMs }: Run, listener: Listener): Hosts {
   })
   return {
     now: () => sim.now,
-    advance: (ms) => void sim.run(ms),
+    advance: (ms) => sim.run(ms),
     pause: (member) => sim.nodes[member]?.pause(),
     resume: (member) => sim.nodes[member]?.resume(),
     partition: (a, b) => sim.network.partition(a, b),
-    silence: (member) => void sim.nodes[member]?.pause(),
+    silence: (member) => {
+      sim.nodes[member]?.pause()
+      return undefined
+    },
   }
 }
 

@@ -3,7 +3,7 @@ import { alive, name, NOTHING, sentWithTag } from '../../../../../test/support/s
 import type { PeerId } from '../../core/env.ts'
 import { RecordingEnv } from '../../core/recording-env.ts'
 import { virtualNetwork } from '../../testing/index.ts'
-import { type IndirectPing, SWIM_TAGS } from './messages.ts'
+import { type IndirectPing, type Ping, SWIM_TAGS } from './messages.ts'
 import { swimOptions } from './options.ts'
 import { Swim } from './swim.ts'
 import { SERF_VERSIONS } from './versions.ts'
@@ -40,7 +40,7 @@ class Judge {
       const sent = this.env.takeSent()
       this.requests.push(...sentWithTag<IndirectPing>(sent, SWIM_TAGS.indirectPing))
       if (this.swim.counters.probes === probes) continue
-      for (const { to, message } of sentWithTag<IndirectPing>(sent, SWIM_TAGS.ping))
+      for (const { to, message } of sentWithTag<Ping>(sent, SWIM_TAGS.ping))
         this.swim.onMessage(to, { tag: SWIM_TAGS.ack, sequence: message.sequence, payload: NOTHING })
     }
   }
