@@ -119,12 +119,22 @@ export class StateRules {
     if (table.find(alive.node) === NO_ROW) this.#accept(table.add(alive.node, alive.peer, random), alive, false)
   }
 
-  /** Raises this node's own suspicion and notifies the suspect. */
-  accuse(suspect: Suspect): void {
-    const { table } = this.#context
+  /**
+   * Raises this node's own suspicion and notifies the suspect.
+   * @param silentSince - When helpers began to ping the suspect in vain. The pause tolerance counts from then.
+   */
+  accuse(suspect: Suspect, silentSince?: number): void {
+    const { table, toleranceMs } = this.#context
     const row = table.find(suspect.node)
     if (table.isLiveUpTo(row, suspect.incarnation)) this.#notifier.notify(row, suspect)
     this.onSuspect(suspect, row)
+    const suspicion = table.isLiveUpTo(row, suspect.incarnation) ? table.suspicion(row) : undefined
+    if (silentSince === undefined || suspicion === undefined || !Number.isFinite(suspicion.pollAt)) return
+    // the first accuser polls first, and in gossip the next confirmation can replace this one
+    const accuser = table.find(suspicion.accuser)
+    if (table.isLive(accuser)) this.#notifier.notify(accuser, suspect)
+    suspicion.pollAt = Math.min(suspicion.pollAt, silentSince + toleranceMs)
+    this.#arm(row, suspicion)
   }
 
   onSuspect(suspect: Suspect, row: Row = this.#context.table.find(suspect.node)): void {
@@ -180,15 +190,29 @@ export class StateRules {
     table.setState(selfRow, 'left', env.now())
   }
 
-  /** Sends the final notice to a suspect, or declares it dead once its time is up. */
-  onSuspicionTimer(row: Row): void {
-    const { table, node } = this.#context
+  /**
+   * Sends the final notice to a suspect, or declares it dead once its time is up. Among hearsay nodes, that takes the
+   * word of an observer until the maximum timeout, because this node may have missed the refutation.
+   * @param poll - Asks the observers, and returns whether there are any.
+   */
+  onSuspicionTimer(row: Row, poll: (suspicion: Suspicion) => boolean): void {
+    const { table, env, options, hasObservers, awareness, lastAckAt, areRecordsSigned } = this.#context
     const suspicion = table.suspicion(row)
     if (suspicion === undefined || table.state(row) !== 'suspect') return
-    if (this.#notifier.sendFinalNotice(row, suspicion)) {
-      this.#arm(row, suspicion)
-      return
+    if (!this.#notifier.sendFinalNotice(row, suspicion)) {
+      // A node whose probes fail although acks still arrive is behind with its messages, unless members lie to it.
+      const isBehind =
+        awareness.score > 0 && env.now() - lastAckAt < suspicion.elapsedMs(env.now()) && !areRecordsSigned
+      const graceMs = suspicion.graceMs(env.now(), isBehind ? BACKLOG_TIMEOUTS : 1)
+      if (!hasObservers || graceMs <= 0 || !poll(suspicion)) return void this.declareDead(row)
+      suspicion.extend(env.now(), Math.min(graceMs, awareness.scale(POLL_RETRY_PERIODS * options.probeIntervalMs)))
     }
+    this.#arm(row, suspicion)
+  }
+
+  /** Applies and gossips this node's verdict on a suspect, and returns it. */
+  declareDead(row: Row): Dead {
+    const { table, node } = this.#context
     const verdict: Dead = {
       tag: SWIM_TAGS.dead,
       incarnation: table.incarnation(row),
@@ -196,6 +220,7 @@ export class StateRules {
       from: node,
     }
     this.onDead(verdict)
+    return verdict
   }
 
   #admits(alive: Alive, from: PeerId | undefined): boolean {
@@ -283,10 +308,17 @@ export class StateRules {
   }
 
   #startSuspicion(row: Row, suspect: Suspect): void {
-    const { table, env, options, size } = this.#context
-    const minMs = suspicionTimeoutMs(options.suspicionMult, size, options.probeIntervalMs)
+    const { table, env, options, size, toleranceMs, hasObservers, areRecordsSigned } = this.#context
+    const timeoutMs = suspicionTimeoutMs(options.suspicionMult, size, options.probeIntervalMs)
+    // the timeout only backs up the observers, so it must not expire before they have answered
+    const minMs = hasObservers
+      ? Math.max(timeoutMs, toleranceMs + 2 * options.probeTimeoutMs)
+      : toleranceMs || timeoutMs
+    const maxMs = Math.max(minMs, timeoutMs * options.suspicionMaxTimeoutMult)
     const k = options.dynamicSuspicion ? expectedConfirmations(options.suspicionMult, size) : 0
-    const suspicion = new Suspicion(suspect.from, env.now(), k, minMs, minMs * options.suspicionMaxTimeoutMult)
+    const suspicion = new Suspicion(suspect.from, env.now(), k, minMs, maxMs)
+    // the accusers poll sooner, and their verdict spares the others the poll, except in strict mode
+    if (hasObservers) suspicion.pollAt = env.now() + toleranceMs + (areRecordsSigned ? 0 : options.probeTimeoutMs)
     this.#arm(row, suspicion)
     table.setSuspicion(row, suspicion)
     if (this.#isVoter(suspect.from)) this.#addWitness(row, suspicion, suspect)
@@ -333,11 +365,14 @@ export class StateRules {
     this.#onSuspicion(row)
   }
 
-  /** Sets the timer for the final notice or the deadline. */
+  /** Sets the timer for the final notice or the deadline, and that for the poll of a confirmed suspicion. */
   #arm(row: Row, suspicion: Suspicion): void {
     const { env } = this.#context
     env.clearTimer(suspicion.timer)
     suspicion.timer = env.setTimer(this.#notifier.nextStepMs(suspicion), TIMER.suspicion, row)
+    if (suspicion.missing > 0 || !Number.isFinite(suspicion.pollAt)) return
+    env.clearTimer(suspicion.pollTimer)
+    suspicion.pollTimer = env.setTimer(Math.max(0, suspicion.pollAt - env.now()), TIMER.poll, row)
   }
 
   #endSuspicion(row: Row): void {
@@ -345,6 +380,7 @@ export class StateRules {
     const suspicion = table.suspicion(row)
     if (suspicion === undefined) return
     env.clearTimer(suspicion.timer)
+    env.clearTimer(suspicion.pollTimer)
     env.clearTimer(suspicion.checkTimer) // a later suspicion must gather its own evidence
     table.setSuspicion(row, undefined)
   }
@@ -352,6 +388,11 @@ export class StateRules {
 
 /** The limit on names with a rejected claim. A claimant that is forgotten gets the name at its next push-pull. */
 const MAX_CLAIMANTS = 1024
+
+/** The probe intervals after which a poll without a verdict is repeated, once the suspicion has timed out. */
+const POLL_RETRY_PERIODS = 4
+/** How many maximum timeouts a node waits for an observer while it is behind with its messages. */
+const BACKLOG_TIMEOUTS = 3
 
 /** When witnesses run their final check, as a fraction of the shortened suspicion timeout. */
 const FINAL_CHECK_FRACTION = 0.8

@@ -9,11 +9,15 @@ export class Suspicion {
   isNotified = false
   /** The timer for the final refusal check, or 0. */
   checkTimer: TimerId = 0
+  /** The timer for the poll of observers, or 0. */
+  pollTimer: TimerId = 0
+  /** When the observers are polled, if the suspicion is confirmed by then. Infinite if they are not, or have been. */
+  pollAt: number = Number.POSITIVE_INFINITY
   readonly #k: number
   readonly #minMs: number
   readonly #maxMs: number
   readonly #startedAt: number
-  readonly #accuser: string
+  readonly accuser: string
   // The names needed with memberlist's default settings are stored inline. Large simulations hold millions of
   // suspicions, and each array would add two cache misses.
   #confirmations = 0
@@ -23,10 +27,11 @@ export class Suspicion {
   #firstWitness: string | undefined
   #secondWitness: string | undefined
   #timeoutCapMs: number | undefined
+  #extendedMs = 0
 
   /** @param k - The number of confirmations that reduces the timeout to `minMs`. */
   constructor(accuser: string, startedAt: number, k: number, minMs: number, maxMs: number) {
-    this.#accuser = accuser
+    this.accuser = accuser
     this.#startedAt = startedAt
     this.#k = k
     this.#minMs = minMs
@@ -45,7 +50,7 @@ export class Suspicion {
 
   /** Counts an independent confirmation. Returns whether it was new and still needed. */
   confirm(from: string): boolean {
-    if (this.missing <= 0 || from === this.#accuser || from === this.#firstConfirmer) return false
+    if (this.missing <= 0 || from === this.accuser || from === this.#firstConfirmer) return false
     if (this.#laterConfirmers?.includes(from)) return false
     this.#confirmations++
     if (this.#firstConfirmer === undefined) this.#firstConfirmer = from
@@ -72,9 +77,19 @@ export class Suspicion {
     this.#timeoutCapMs = totalMs
   }
 
+  /** Returns the milliseconds until `times` the maximum timeout has passed, or 0 if the process is known to have exited. */
+  graceMs(now: number, times: number): number {
+    return this.#timeoutCapMs === undefined ? Math.floor(times * this.#maxMs - this.elapsedMs(now)) : 0
+  }
+
+  /** Moves the deadline to `ms` from now. */
+  extend(now: number, ms: number): void {
+    this.#extendedMs = this.elapsedMs(now) + ms
+  }
+
   /** Returns the milliseconds until the deadline. 0 or less means that it has passed. */
   remainingMs(now: number): number {
-    const total = dynamicSuspicionMs(this.#confirmations, this.#k, this.#minMs, this.#maxMs)
+    const total = Math.max(this.#extendedMs, dynamicSuspicionMs(this.#confirmations, this.#k, this.#minMs, this.#maxMs))
     return Math.min(total, this.#timeoutCapMs ?? total) - this.elapsedMs(now)
   }
 
