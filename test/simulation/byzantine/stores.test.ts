@@ -1,11 +1,12 @@
 import { encodeUtf8 } from 'hearsay-common'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { BackupEncoder } from '../../../packages/hearsay/src/features/store/backup-format.ts'
 import {
   decodeRecord,
   type EncodedRecord,
   encodeRecord,
 } from '../../../packages/hearsay/src/features/store/protocol/replica/record.ts'
+import { RecordSignatures } from '../../../packages/hearsay/src/features/store/protocol/replica/record-signatures.ts'
 import { MemoryStorage } from '../../../packages/hearsay/src/features/store/protocol/replica/storage.ts'
 import type { SignedVersion } from '../../../packages/hearsay/src/features/store/protocol/replica/version.ts'
 import type { OpenStoreOptions, ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
@@ -317,6 +318,63 @@ describe('folders and backups in strict mode', () => {
     expect(b.warnings).toEqual(['ERR_STORE_REJECTED'])
     await net.settle(store.close())
     expect((await open(b.node, { durable })).warnings).toEqual([])
+  })
+
+  it('are verified once, and not again after later writes, merges, expiries and a crash', async () => {
+    const { net, start, open, converge } = cluster(true)
+    const options = { durable: '/s' }
+    const [a, b] = [await start('a'), await start('b', options)]
+    const large = { key: 'large', value: 'v'.repeat(600_000) }
+    await a.store.batch([large, ...['all/k', 'gone', 'replaced'].map((key) => ({ key, value: 'v' }))])
+    await a.store.set('short', 'v', { ttlMs: 5000 })
+    await converge(a, b)
+    await net.settle(b.store.set('all/k', 'second', { seen: [] }))
+    await net.settle(b.store.session().set('replaced', 'new'))
+    await a.store.delete('gone')
+    await net.advance(10_000)
+    const expected = contents(a)
+    await a.node.close()
+    const verify = vi.spyOn(RecordSignatures.prototype, 'verifyInSteps')
+    onTestFinished(() => verify.mockRestore())
+    net.crash(b.node)
+    const restarted = await open(await net.restart(b.node, { join: [] }), options)
+    expect([contents(restarted), verify.mock.calls.length]).toEqual([expected, 0])
+    const other = await net.createNode({ name: 'other', disk: net.disk(restarted.node).clone() })
+    await net.settle((await open(other, options)).store.close())
+    expect(verify).toHaveBeenCalledTimes(4)
+    await open(other, options)
+    expect(verify).toHaveBeenCalledTimes(4)
+  })
+
+  it.each(['allow', 'operators'])('are verified again when a writer is removed from strict.%s', async (setting) => {
+    const { net, open, optionsOf } = cluster(true)
+    const { privateKey, publicKey } = net.operator
+    const trust = { allow: { a: publicKey, guest: publicKey }, operators: [publicKey] }
+    const durable = new MemoryStorage()
+    const a = await open(await net.createNode({ ...optionsOf('a'), strict: { privateKey, ...trust } }), { durable })
+    const [name, identity] = setting === 'allow' ? ['guest', { privateKey }] : ['certified', net.identity('certified')]
+    const guest = await open(await net.createNode({ ...optionsOf(name), strict: { ...identity, ...trust } }))
+    await net.settle(guest.store.set('k', 'v', { replicas: 2 }))
+    await net.settle(guest.node.leave())
+    const removal = setting === 'allow' ? { allow: { a: publicKey } } : { operators: undefined }
+    const node = await net.restart(a.node, { strict: { privateKey, ...trust, ...removal } })
+    for (let i = 0; i < 2; i++) {
+      const { store } = await open(node, { durable })
+      expect(() => store.get('k')).toThrow(expect.objectContaining({ code: 'ERR_CORRUPT' }))
+      await net.settle(store.close())
+    }
+  })
+
+  it('are verified again after a write outside strict mode', async () => {
+    const durable = new MemoryStorage()
+    const warnings: string[][] = []
+    for (const [i, strict] of [true, false, true, true].entries()) {
+      const a = await cluster(strict).start('a', { durable })
+      await a.store.set(`${i}`, 'v')
+      await a.node.close()
+      warnings.push(a.warnings)
+    }
+    expect(warnings).toEqual([[], [], ['ERR_STORE_UNSIGNED'], []])
   })
 
   it('keep their writers in a restore, unless the store is another one, and are refused if altered', async () => {

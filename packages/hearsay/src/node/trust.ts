@@ -180,6 +180,16 @@ export class Trust implements Signatures {
     return signature.length === SIGNATURE_BYTES && this.#operators.some((verify) => verify(message, signature))
   }
 
+  /**
+   * Returns 32 secret bytes with which this node can authenticate what it has already verified. They stay the same
+   * across restarts, and change with its private key, its operators or its allow-list.
+   */
+  localSecret(purpose: string): Uint8Array {
+    const { privateKey, operators, allow } = this.#settings
+    const trusted = [operators.map(formatPublicKey).sort(), [...allow].map(([name, key]) => `${key} ${name}`).sort()]
+    return this.hash(concatBytes(encodeUtf8(JSON.stringify(['hearsay secret', purpose, trusted])), privateKey))
+  }
+
   /** Returns the public key of this node or of a known member, in its text form. */
   publicKeyOf(name: string): string | undefined {
     return name === this.#owner.name ? this.publicKey : this.#publicKeyOf(name)

@@ -15,6 +15,8 @@ import { type AnyOpenStore, OpenStore, type StoreServices } from './open-store.t
 import { STORE_PROTOCOL } from './protocol/protocol.ts'
 import { MAX_TOMBSTONE_MS } from './protocol/replica/options.ts'
 import { RecordSignatures } from './protocol/replica/record-signatures.ts'
+import type { VerifiedStorage } from './protocol/replica/record-table.ts'
+import { StorageMac } from './protocol/replica/storage-mac.ts'
 import { StoreMultiplexer } from './protocol/store-multiplexer.ts'
 import { ReplicatedStore } from './replicated-store.ts'
 import type { OpenStoreOptions, StoreInfo } from './store-api.ts'
@@ -138,8 +140,9 @@ export class StoreRegistry {
         claimStorage(storage, name, folder === undefined ? 'the storage' : `the folder ${folder}`)
       const { trust, node } = this.#context
       const signatures = trust && new RecordSignatures(trust, name, node.name)
-      const unverified = signatures && storage ? await this.#verify(name, storage, signatures, options.signal) : []
-      const store = new OpenStore(this.#services, name, options, storage, signatures && { signatures, unverified })
+      const mac = trust && storage && new StorageMac(trust, trust.localSecret(`store ${name}`))
+      const verified = signatures && mac && (await this.#verify(name, verifyStorage(storage, signatures, mac), options.signal))
+      const store = new OpenStore(this.#services, name, options, storage, signatures && { signatures, ...verified })
       this.#stores.set(name, store)
       void store.released.then(() => this.#forget(store, folder))
       return new ReplicatedStore(store, options.signal)
@@ -156,24 +159,19 @@ export class StoreRegistry {
     if (folder !== undefined) this.#disk.clear(folder)
   }
 
-  /** Returns the keys whose stored records fail the verification. */
-  async #verify(
-    name: string,
-    storage: ClosableStorage,
-    signatures: RecordSignatures,
-    signal?: AbortSignal,
-  ): Promise<string[]> {
+  /** Runs the verification of a storage, and reports its result. */
+  async #verify(name: string, steps: ReturnType<typeof verifyStorage>, signal?: AbortSignal): Promise<VerifiedStorage> {
     const context = this.#context
     const waiters = new Waiters(context.host)
     const pause = (): Promise<void> => waiters.run(() => new Promise((resolve) => context.host.defer(resolve)), signal)
     this.#verifying.set(name, waiters)
     try {
-      const { unverified, adopted } = await runInTurns(context.host, verifyStorage(storage, signatures), pause)
+      const { unverified, adopted, mac } = await runInTurns(context.host, steps, pause)
       await waiters.wait(() => true) // rejects if the storage has failed since the last pause
       this.#assertMayOpen(name, signal)
       if (adopted > 0) context.warn(adoptedWarning(name, adopted))
       if (unverified.length > 0) context.warn(unverifiedWarning(name, unverified))
-      return unverified
+      return { unverified, mac }
     } finally {
       this.#verifying.delete(name)
     }

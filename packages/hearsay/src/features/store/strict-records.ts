@@ -1,27 +1,36 @@
 import { DecodeError, escapeForTerminal, HearsayError, sameBytes, type Steps } from 'hearsay-common'
 import type { RecordStorage } from '../../core/record-storage.ts'
-import { FIRST_KEY } from './protocol/replica/keys.ts'
+import { FIRST_KEY, METADATA_KEYS } from './protocol/replica/keys.ts'
 import type { RecordSignatures } from './protocol/replica/record-signatures.ts'
-import { storedKeys } from './protocol/replica/record-table.ts'
+import { storedKeys, type VerifiedStorage } from './protocol/replica/record-table.ts'
 import { decodeRecord, type EncodedRecord, isSigned, type StoreRecord } from './protocol/replica/record.ts'
+import type { StorageMac } from './protocol/replica/storage-mac.ts'
 
 /** The limits of a batch that {@link verifyStorage} signs. */
 const STEP_RECORDS = 256
 const STEP_BYTES = 4_194_304
+/** The bytes of records that are hashed in one step, which takes about 10 ms. */
+const HASH_BYTES = 524_288
 
 /**
- * Verifies the records of a storage, and signs those without a signature in this node's name.
+ * Verifies the records of a storage, and signs those without a signature in this node's name. The signatures are
+ * checked only if the stored MAC does not prove that this node has checked them before.
+ * @param mac - A new one. It ends up covering the valid records.
  * @returns The keys whose records failed, which are left as they are, and the number of records that were signed.
  */
 export function* verifyStorage(
   storage: RecordStorage,
   signatures: RecordSignatures,
-): Steps<{ readonly unverified: string[]; readonly adopted: number }> {
-  const result = { unverified: [] as string[], adopted: 0 }
+  mac: StorageMac,
+): Steps<VerifiedStorage & { readonly adopted: number }> {
+  const result = { unverified: [] as string[], adopted: 0, mac }
+  if (yield* matchesMac(storage, mac)) return result
+  mac.clear()
   const unsigned: EncodedRecord[] = []
   const adopt = (): void => {
     const signed = signatures.sign(unsigned.splice(0).map((record) => signatures.adopt(record)))
     result.adopted += signed.length
+    for (const { bytes } of signed) mac.update(bytes, 1)
     if (signed.length > 0)
       storage.write(
         signed.map(({ key, bytes }) => [key, bytes]),
@@ -36,7 +45,10 @@ export function* verifyStorage(
       const verified = isSigned(record) ? yield* signatures.verifyInSteps(record) : undefined
       if (verified === undefined) unsigned.push(record)
       else if ('reason' in verified) result.unverified.push(key)
-      else if (!sameBytes(verified.bytes, bytes)) storage.write([[key, verified.bytes]], () => {})
+      else {
+        mac.update(verified.bytes, 1)
+        if (!sameBytes(verified.bytes, bytes)) storage.write([[key, verified.bytes]], () => {})
+      }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error // the replica reports the damage
     }
@@ -47,7 +59,27 @@ export function* verifyStorage(
     adopt()
   }
   adopt()
+  storage.write([mac.row], () => {})
   return result
+}
+
+/** Adds all stored records to `mac`, and returns whether the result is the stored MAC. */
+function* matchesMac(storage: RecordStorage, mac: StorageMac): Steps<boolean> {
+  const stored = storage.get(METADATA_KEYS.mac)
+  if (stored === undefined) return false
+  for (let next: string | undefined = FIRST_KEY; next !== undefined; yield) next = hashRecords(storage, next, mac)
+  return sameBytes(stored, mac.row[1])
+}
+
+/** Adds one step's records to `mac`. Returns the key at which to continue, if any. */
+function hashRecords(storage: RecordStorage, from: string, mac: StorageMac): string | undefined {
+  let size = 0
+  for (const [key, bytes] of storage.entries(from)) {
+    if (size >= HASH_BYTES) return key
+    size += bytes.length + 64
+    mac.update(bytes, 1)
+  }
+  return undefined
 }
 
 /**

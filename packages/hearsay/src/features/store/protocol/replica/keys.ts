@@ -13,6 +13,7 @@ export const METADATA_KEYS = {
   settledHistory: '\0history',
   recentHistory: '\0recent',
   partial: '\0partial',
+  mac: '\0mac',
   /** A prefix, followed by the key of a record. */
   quarantine: '\0q/',
 } as const

@@ -16,6 +16,7 @@ import {
   peekExpiry,
   type StoreRecord,
 } from './record.ts'
+import type { StorageMac } from './storage-mac.ts'
 import { MemoryStorage } from './storage.ts'
 
 /** A change to one key's record. `before` or `after` is undefined if there is no record. */
@@ -27,13 +28,21 @@ export interface Change {
   readonly shown?: EncodedRecord
 }
 
+/** The result of verifying a storage in strict mode. */
+export interface VerifiedStorage {
+  /** The keys whose stored records count as corrupt. */
+  readonly unverified: readonly string[]
+  /** Covers all other stored records. */
+  readonly mac: StorageMac
+}
+
 /** Options for a {@link RecordTable}. */
 export interface RecordTableOptions {
   /** Undefined keeps the records in memory. */
   readonly storage: RecordStorage | undefined
   readonly tombstoneMs: number
-  /** Present in strict mode. The stored records of the `unverified` keys count as corrupt. */
-  readonly strict?: { readonly unverified: Iterable<string> } | undefined
+  /** Present in strict mode. */
+  readonly strict?: Partial<VerifiedStorage> | undefined
   /** Called when a stored record turns out to be corrupt. */
   readonly onDamage: (key: string, reason: string) => void
 }
@@ -140,7 +149,10 @@ export class RecordTable {
    */
   write(changes: readonly Change[], onDurable: () => void, rows: StorageWrite[] = []): void {
     this.dropDamaged()
+    const mac = this.#options.strict?.mac
     for (const { key, before, after } of changes) {
+      if (before !== undefined) mac?.update(before.bytes, -1)
+      if (after !== undefined) mac?.update(after.bytes, 1)
       if (this.#damaged.size > 0) this.#damaged.delete(key)
       if (before !== undefined) this.#totals.remove(before)
       if (after !== undefined) this.#totals.add(after)
@@ -152,6 +164,7 @@ export class RecordTable {
       this.history.save(rows)
       this.firstSync.save(rows)
       if (changes.length > 0) rows.push([METADATA_KEYS.totals, encodeTotals(this.#totals)])
+      if (changes.length > 0 && mac !== undefined) rows.push(mac.row)
     }
     if (rows.length === 0) return this.whenFlushed(onDurable)
     this.#unflushed++

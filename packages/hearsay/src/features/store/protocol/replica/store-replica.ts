@@ -23,7 +23,7 @@ import { RecordBuilder } from './record-builder.ts'
 import { RecordPusher } from './record-pusher.ts'
 import { decodeReceived, receiveRecords } from './record-receiver.ts'
 import type { RecordSignatures } from './record-signatures.ts'
-import { type Change, RecordTable } from './record-table.ts'
+import { type Change, RecordTable, type VerifiedStorage } from './record-table.ts'
 import { type EncodedRecord, hasValue, latestStamp } from './record.ts'
 import { NO_REGIONS, type RemoteRegions } from './regions.ts'
 import { ReplicaBackups } from './replica-backups.ts'
@@ -56,8 +56,8 @@ export interface StoreReplicaSetup {
   readonly priorities?: Readonly<Record<string, number>>
   /** The replicas in other regions. The sampler holds only those in this one. Default: none. */
   readonly regions?: RemoteRegions
-  /** Turns strict mode on. The caller has verified the stored records, except those of the `unverified` keys. */
-  readonly strict?: { readonly signatures: RecordSignatures; readonly unverified: readonly string[] } | undefined
+  /** Turns strict mode on. The caller has verified the storage, if there is one. */
+  readonly strict?: ({ readonly signatures: RecordSignatures } & Partial<VerifiedStorage>) | undefined
 }
 
 /**
