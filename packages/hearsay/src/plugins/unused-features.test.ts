@@ -65,6 +65,6 @@ describe('a node without an optional plugin', () => {
       /features\/(?:store|crdt|payloads)\/|replication\/overlay\/|re2js/.test(file),
     )
     // the host's storage builds on these two
-    expect(heavy.map((file) => file.replace(/.*\//, '')).sort()).toEqual(['record-block.ts', 'storage.ts'])
+    expect(heavy.map((file) => file.replace(/.*\//, '')).sort()).toEqual(['record-heap.ts', 'storage.ts'])
   })
 })

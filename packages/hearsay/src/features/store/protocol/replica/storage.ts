@@ -1,27 +1,39 @@
 import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
-import { RecordBlock, upperBound } from './record-block.ts'
+import { RecordHeap } from './record-heap.ts'
 
 /** A block with more keys is split. */
 const MAX_BLOCK_KEYS = 128
-/** A block with fewer keys is merged with a neighbor, unless it is the last and is not empty. */
+/** A block with fewer keys is merged with a neighbor. */
 const MIN_BLOCK_KEYS = 24
 
-/** Keeps records in memory for the lifetime of the process, packed into sorted blocks. */
+/** A sorted run of keys, and the addresses of their records in the heap. */
+interface Block {
+  readonly keys: string[]
+  readonly addresses: number[]
+}
+
+/** Keeps records in memory for the lifetime of the process, indexed by sorted blocks of keys. */
 export class MemoryStorage implements RecordStorage {
-  readonly #blocks = [new RecordBlock()]
+  readonly #heap = new RecordHeap()
+  readonly #blocks: Block[] = [{ keys: [], addresses: [] }]
   /** The lowest key that belongs in each block. */
   readonly #bounds = ['']
+  /** The block that was compacted last. */
+  #compacted = 0
 
   get(key: string): Uint8Array | undefined {
-    return this.#block(this.#blockIndex(key)).get(key)
+    const { keys, addresses } = this.#block(floorIndex(this.#bounds, key))
+    const index = floorIndex(keys, key)
+    return index >= 0 && keys[index] === key ? this.#heap.get(addresses[index] as number) : undefined
   }
 
   *entries(from: string): Iterable<readonly [key: string, record: Uint8Array]> {
-    const first = this.#blockIndex(from)
+    const first = floorIndex(this.#bounds, from)
     for (let number = first; number < this.#blocks.length; number++) {
-      const block = this.#block(number)
-      for (let index = number === first ? block.lowerBound(from) : 0; index < block.size; index++)
-        yield [block.keyAt(index), block.recordAt(index)]
+      const { keys, addresses } = this.#block(number)
+      let index = number === first ? floorIndex(keys, from) : -1
+      if (index < 0 || keys[index] !== from) index++
+      for (; index < keys.length; index++) yield [keys[index] as string, this.#heap.get(addresses[index] as number)]
     }
   }
 
@@ -35,38 +47,70 @@ export class MemoryStorage implements RecordStorage {
 
   /** Stores a copy of one record. */
   set(key: string, record: Uint8Array): void {
-    const number = this.#blockIndex(key)
-    const block = this.#block(number)
-    block.set(key, record)
-    if (block.size <= MAX_BLOCK_KEYS) return
-    const isAscending = number === this.#blocks.length - 1 && block.keyAt(block.size - 1) === key
-    this.#insertAfter(number, isAscending ? block.splitTail() : block.split())
+    const number = floorIndex(this.#bounds, key)
+    const { keys, addresses } = this.#block(number)
+    const index = floorIndex(keys, key)
+    const address = this.#heap.add(record)
+    if (index >= 0 && keys[index] === key) {
+      const replaced = addresses[index] as number
+      addresses[index] = address
+      return this.#release(replaced)
+    }
+    insert(keys, index + 1, key)
+    insert(addresses, index + 1, address)
+    if (keys.length > MAX_BLOCK_KEYS) this.#rebalance(number, 1)
   }
 
   /** Removes one record, if it exists. */
   delete(key: string): void {
-    const number = this.#blockIndex(key)
-    const block = this.#block(number)
-    block.delete(key)
-    const minKeys = number === this.#blocks.length - 1 ? 1 : MIN_BLOCK_KEYS
-    if (block.size >= minKeys || this.#blocks.length === 1) return
-    const left = Math.max(0, number - 1)
-    this.#block(left).append(this.#block(left + 1))
-    this.#blocks.splice(left + 1, 1)
-    this.#bounds.splice(left + 1, 1)
-    if (this.#block(left).size > MAX_BLOCK_KEYS) this.#insertAfter(left, this.#block(left).split())
+    const number = floorIndex(this.#bounds, key)
+    const { keys, addresses } = this.#block(number)
+    const index = floorIndex(keys, key)
+    if (index < 0 || keys[index] !== key) return
+    keys.splice(index, 1)
+    this.#release(addresses.splice(index, 1)[0] as number)
+    if (keys.length < MIN_BLOCK_KEYS && this.#blocks.length > 1) this.#rebalance(Math.max(0, number - 1), 2)
   }
 
-  #insertAfter(number: number, right: RecordBlock): void {
-    this.#blocks.splice(number + 1, 0, right)
-    this.#bounds.splice(number + 1, 0, right.keyAt(0))
+  /** Each release also compacts the next block in turn, so that sparse pages are freed without a pause. */
+  #release(address: number): void {
+    this.#heap.release(address)
+    this.#compacted = (this.#compacted + 1) % this.#blocks.length
+    this.#heap.compact(this.#block(this.#compacted).addresses)
   }
 
-  #blockIndex(key: string): number {
-    return upperBound(this.#bounds, key) - 1
+  /** Replaces one or two blocks with a single one, or with two halves if that would be too large. */
+  #rebalance(first: number, count: 1 | 2): void {
+    const [left, right] = [this.#block(first), count === 2 ? this.#block(first + 1) : undefined]
+    const [keys, addresses] = [left.keys.concat(right?.keys ?? []), left.addresses.concat(right?.addresses ?? [])]
+    const middle = keys.length > MAX_BLOCK_KEYS ? keys.length >> 1 : keys.length
+    const blocks = [{ keys: keys.slice(0, middle), addresses: addresses.slice(0, middle) }]
+    if (middle < keys.length) blocks.push({ keys: keys.slice(middle), addresses: addresses.slice(middle) })
+    this.#blocks.splice(first, count, ...blocks)
+    this.#bounds.splice(first + 1, count - 1, ...keys.slice(middle, middle + 1))
   }
 
-  #block(number: number): RecordBlock {
-    return this.#blocks[number] as RecordBlock
+  #block(number: number): Block {
+    return this.#blocks[number] as Block
   }
+}
+
+/** Returns the index of the last of the sorted `keys` that is not greater than `key`, or -1. Fastest for the last key. */
+function floorIndex(keys: readonly string[], key: string): number {
+  let low = 0
+  let high = keys.length - 1
+  if (high < 0 || key >= (keys[high] as string)) return high
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (key < (keys[middle] as string)) high = middle
+    else low = middle + 1
+  }
+  return low - 1
+}
+
+/** Faster than `splice`, which allocates its result. */
+function insert<T>(items: T[], index: number, item: T): void {
+  items.push(item)
+  for (let i = items.length - 1; i > index; i--) items[i] = items[i - 1] as T
+  items[index] = item
 }
