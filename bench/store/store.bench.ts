@@ -30,7 +30,7 @@ const OPTIONS = {
 /** Each figure, with the highest ratio to Redis that meets its target. */
 const FIGURES: readonly (readonly [keyof Cost, title: string, target: number])[] = [
   ['writeCpu', 'CPU per replicated write, µs', 2.5],
-  ['syncMs', 'First sync of a new replica, ms', 4],
+  ['syncMs', 'First sync of a new replica, ms', 3],
   ['writerMemory', 'Bytes per key, writer or primary', 3],
   ['memory', 'Bytes per key, replica', 3],
   ['newReplicaMemory', 'Bytes per key, new replica', 3],

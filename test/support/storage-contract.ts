@@ -58,6 +58,10 @@ export function describeStorage(
         const check = (): void => {
           for (const from of [...KEYS, ...BOUNDS])
             expect(keysOf(storage, from)).toEqual(KEYS.filter((key) => key >= from))
+          for (const [from, to] of [...KEYS, ...BOUNDS].flatMap((to) =>
+            ['', 'a\0', '\uffee'].map((from) => [from, to] as const),
+          ))
+            expect(keysOf(storage, from, to)).toEqual(KEYS.filter((key) => key >= from && key < to))
           expect(KEYS.map((key) => textOf(storage.get(key)))).toEqual(KEYS)
         }
         check()
@@ -133,6 +137,8 @@ export function describeStorage(
           else if (random(2) === 0) await new Promise((resolve) => setImmediate(resolve))
           const from = `${random(1000)}`.slice(random(4))
           const expected = [...map.keys()].filter((key) => key >= from).sort()
+          const to = `${(round * 37) % 1000}`
+          expect(keysOf(storage, from, to).join()).toBe(expected.filter((key) => key < to).join())
           expect(Array.from(storage.entries(from), ([key, record]) => `${key}=${textOf(record)}`).join()).toBe(
             expected.map((key) => `${key}=${map.get(key)}`).join(),
           )
@@ -148,9 +154,9 @@ export function written(storage: RecordStorage, batch: readonly StorageWrite[]):
   return new Promise((resolve) => storage.write(batch, resolve))
 }
 
-/** Returns the keys that are not less than `from`. */
-export function keysOf(storage: RecordStorage, from = ''): string[] {
-  return Array.from(storage.entries(from), ([key]) => key)
+/** Returns the keys that are not less than `from`, and less than `to`. */
+export function keysOf(storage: RecordStorage, from = '', to?: string): string[] {
+  return Array.from(storage.entries(from, to), ([key]) => key).filter((key) => to === undefined || key < to)
 }
 
 function textOf(record: Uint8Array | undefined): string | undefined {

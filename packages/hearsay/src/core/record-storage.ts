@@ -20,8 +20,9 @@ export interface RecordStorage {
   /**
    * Returns the entries whose key is not less than `from`, ordered by the `<` operator (UTF-16 code units). `from` may
    * be any string. Read lazily, because the caller often stops early. No write occurs during iteration.
+   * @param to - A hint that the caller ignores the entries from this key on, so they may be omitted.
    */
-  entries(from: string): Iterable<readonly [key: string, record: Uint8Array]>
+  entries(from: string, to?: string): Iterable<readonly [key: string, record: Uint8Array]>
   /** Applies the batch atomically and in order, and calls `onDurable` once it would survive a crash. */
   write(batch: readonly StorageWrite[], onDurable: () => void): void
 }

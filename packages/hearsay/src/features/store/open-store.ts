@@ -434,8 +434,8 @@ class AsyncStorageAdapter implements RecordStorage {
     return this.#storage.get(key)
   }
 
-  entries(from: string): Iterable<readonly [key: string, record: Uint8Array]> {
-    return this.#storage.entries(from)
+  entries(from: string, to?: string): Iterable<readonly [key: string, record: Uint8Array]> {
+    return this.#storage.entries(from, to)
   }
 
   write(batch: readonly StorageWrite[], onDurable: () => void): void {

@@ -141,7 +141,8 @@ export class StoreRegistry {
       const { trust, node } = this.#context
       const signatures = trust && new RecordSignatures(trust, name, node.name)
       const mac = trust && storage && new StorageMac(trust, trust.localSecret(`store ${name}`))
-      const verified = signatures && mac && (await this.#verify(name, verifyStorage(storage, signatures, mac), options.signal))
+      const verified =
+        signatures && mac && (await this.#verify(name, verifyStorage(storage, signatures, mac), options.signal))
       const store = new OpenStore(this.#services, name, options, storage, signatures && { signatures, ...verified })
       this.#stores.set(name, store)
       void store.released.then(() => this.#forget(store, folder))

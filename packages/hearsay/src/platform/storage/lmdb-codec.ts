@@ -63,9 +63,14 @@ export function isRecordKey(bytes: DataView, start: number, end: number): boolea
   return at === end && bytes.getUint8(start) === RECORD_PREFIX
 }
 
-const POOL_BYTES = 8192
+const POOL_BYTES = 32_768
 let pool = new ArrayBuffer(POOL_BYTES)
 let poolUsed = 0
+/** The last source and its position, because the getters of a typed array are slow. */
+let last: { readonly source?: Uint8Array; readonly buffer: ArrayBufferLike; readonly offset: number } = {
+  buffer: pool,
+  offset: 0,
+}
 
 /** Stores records unchanged. Small records that are read share a buffer, because an allocation costs more than a read. */
 export const recordEncoder = {
@@ -74,7 +79,8 @@ export const recordEncoder = {
   /** @param source - LMDB's reusable buffer, whose `length` property is overridden with the length of the record. */
   decode(source: Uint8Array): Uint8Array {
     const { length } = source
-    const bytes = new Uint8Array(source.buffer, source.byteOffset, length)
+    if (source !== last.source) last = { source, buffer: source.buffer, offset: source.byteOffset }
+    const bytes = new Uint8Array(last.buffer, last.offset, length)
     if (length > POOL_BYTES / 8) return bytes.slice()
     if (poolUsed + length > POOL_BYTES) {
       pool = new ArrayBuffer(POOL_BYTES)

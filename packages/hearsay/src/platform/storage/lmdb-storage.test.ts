@@ -65,6 +65,22 @@ async function expectRefusal(folder: string, code: string, message: RegExp): Pro
 }
 
 describe('LmdbStorage', () => {
+  it('acknowledges an empty batch with the running commit, without waiting for later writes', () =>
+    withFolder(async (folder) => {
+      const storage = await LmdbStorage.open(folder, { onFailure })
+      const order: string[] = []
+      storage.write([['a', BYTES]], () => {
+        order.push('earlier')
+        queueMicrotask(() => order.push('end of the commit'))
+      })
+      await new Promise((resolve) => setImmediate(resolve)) // the commit has started
+      storage.write([], () => order.push('empty'))
+      storage.write([['b', BYTES]], () => order.push('later'))
+      storage.write([], () => order.push('last'))
+      await storage.close()
+      expect(order).toEqual(['earlier', 'empty', 'end of the commit', 'later', 'last'])
+    }))
+
   it('keeps records across close and reopen', () =>
     withFolder(async (folder) => {
       const first = await LmdbStorage.open(join(folder, 'new'), { onFailure })

@@ -62,9 +62,9 @@ export class LmdbStorage implements RecordStorage {
     return record ?? undefined
   }
 
-  entries(from: string): Iterable<StorageEntry> {
-    const stored = this.#storedEntries(from)
-    return this.#queued.overlay(this.#committing?.overlay(stored, from) ?? stored, from)
+  entries(from: string, to?: string): Iterable<StorageEntry> {
+    const stored = this.#storedEntries(from, to)
+    return this.#queued.overlay(this.#committing?.overlay(stored, from, to) ?? stored, from, to)
   }
 
   /** @throws {HearsayError} `ERR_CLOSED` after `close()`; `ERR_TOO_LARGE` if a key is longer than LMDB allows. */
@@ -72,6 +72,9 @@ export class LmdbStorage implements RecordStorage {
     if (this.#closing !== undefined) throw this.#closedError()
     if (batch.some(([key]) => key.length > MAX_KEY_LENGTH))
       throw new HearsayError('ERR_TOO_LARGE', `a storage key must have at most ${MAX_KEY_LENGTH} characters`)
+    // an empty batch waits only for the earlier writes, not for those that join the next commit
+    const isBarrier = batch.length === 0 && this.#queued.callbacks.length === 0
+    if (isBarrier && this.#committing !== undefined) return this.#committing.add(batch, onDurable)
     this.#queued.add(batch, onDurable)
     if (!this.#hasFailed) this.#flushing ??= this.#flushAll()
   }
@@ -112,14 +115,15 @@ export class LmdbStorage implements RecordStorage {
    * Yields the committed entries. No cursor stays open between two of them: an abandoned cursor would keep its snapshot,
    * and with it the only reader slot.
    */
-  *#storedEntries(from: string): Generator<StorageEntry> {
+  *#storedEntries(from: string, to: string | undefined): Generator<StorageEntry> {
     let start = from.slice(0, MAX_KEY_LENGTH + 1) // no key is long enough for the rest to matter
+    const bound = to === undefined ? undefined : { end: to.slice(0, MAX_KEY_LENGTH + 1) }
     let exclusiveStart = false
     for (let limit = FIRST_CHUNK_ENTRIES; ; limit = Math.min(2 * limit, MAX_CHUNK_ENTRIES)) {
       if (this.#isClosed) throw this.#closedError()
       const chunk: StorageEntry[] = []
       let bytes = 0
-      for (const { key, value } of this.#database.getRange({ start, exclusiveStart })) {
+      for (const { key, value } of this.#database.getRange({ start, exclusiveStart, ...bound })) {
         start = key as string
         bytes += value.length
         if (chunk.push([start, value]) === limit || bytes >= MAX_CHUNK_BYTES) break

@@ -33,12 +33,12 @@ export class WriteBuffer {
     return this.records.get(key) ?? (this.#isDeleted(key) ? null : undefined)
   }
 
-  /** Applies the writes to `older`, the sorted entries that start at `from`. */
-  overlay(older: Iterable<StorageEntry>, from: string): Iterable<StorageEntry> {
-    return this.hasChanges ? this.#merge(older, from) : older
+  /** Applies the writes to `older`, the sorted entries from `from` up to but excluding `to`. */
+  overlay(older: Iterable<StorageEntry>, from: string, to: string | undefined): Iterable<StorageEntry> {
+    return this.hasChanges ? this.#merge(older, from, to) : older
   }
 
-  *#merge(older: Iterable<StorageEntry>, from: string): Generator<StorageEntry> {
+  *#merge(older: Iterable<StorageEntry>, from: string, to: string | undefined): Generator<StorageEntry> {
     const written = this.records.entries(from)[Symbol.iterator]()
     let next = written.next()
     for (const entry of older) {
@@ -47,7 +47,7 @@ export class WriteBuffer {
       const isReplaced = !next.done && next.value[0] === key
       if (!isReplaced && !this.#isDeleted(key)) yield entry
     }
-    for (; !next.done; next = written.next()) yield next.value
+    for (; !next.done && (to === undefined || next.value[0] < to); next = written.next()) yield next.value
   }
 
   #isDeleted(key: string): boolean {

@@ -116,7 +116,7 @@ export class RecordTable {
 
   /** Yields the intact records in a range, in key order. Nothing may be written during the iteration. */
   *scan({ from, to }: KeyRange): Generator<EncodedRecord> {
-    for (const [key, bytes] of this.storage.entries(from < FIRST_KEY ? FIRST_KEY : from)) {
+    for (const [key, bytes] of this.#entries(from, to)) {
       if (!isBelow(key, to)) return
       const record = this.#decode(key, bytes)
       if (record !== undefined) yield record
@@ -125,7 +125,7 @@ export class RecordTable {
 
   /** Like {@link scan}, but only verifies the checksums, which is several times faster than decoding the records. */
   *scanBytes({ from, to }: KeyRange): Generator<readonly [key: string, bytes: Uint8Array]> {
-    for (const entry of this.storage.entries(from < FIRST_KEY ? FIRST_KEY : from)) {
+    for (const entry of this.#entries(from, to)) {
       const key = entry[0]
       if (!isBelow(key, to)) return
       if (!hasChecksum(entry[1]))
@@ -195,7 +195,7 @@ export class RecordTable {
     const changes: Change[] = []
     this.index.visitDue(nowMs, EXPIRY_BUDGET, ({ from, to }) => {
       let next = Number.POSITIVE_INFINITY
-      for (const [key, bytes] of this.storage.entries(from)) {
+      for (const [key, bytes] of this.#entries(from, to)) {
         if (!isBelow(key, to)) break
         const expiryMs = peekExpiry(bytes) // most records are not due, and decoding them would be most of the cost
         next = Math.min(
@@ -233,6 +233,11 @@ export class RecordTable {
     if (this.#newlyDamaged.length === 0) return
     while (this.#newlyDamaged.length > 0) for (const key of this.#newlyDamaged.splice(0)) this.index.refresh(key)
     if (this.index.isLoaded) this.#totals = this.index.totalsOf(ALL_KEYS)
+  }
+
+  /** May continue past `to`. */
+  #entries(from: string, to: string): Iterable<readonly [key: string, bytes: Uint8Array]> {
+    return this.storage.entries(from < FIRST_KEY ? FIRST_KEY : from, to === '' ? undefined : to)
   }
 
   #decode(key: string, bytes: Uint8Array): EncodedRecord | undefined {
