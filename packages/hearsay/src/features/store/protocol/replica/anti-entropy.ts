@@ -53,6 +53,8 @@ export interface AntiEntropyHost {
   /** The timer kind for which the owner must call {@link StoreAntiEntropy.onTimer}. */
   readonly timer: number
   readonly wallMs: () => number
+  /** See `RangeServerHost.afterPushes`. */
+  readonly afterPushes: (send: () => void) => void
   readonly merge: (from: PeerId, records: readonly Uint8Array[]) => Merged
   /** Called with a peer's wall-clock time, which it read at most `ageMs` ago. */
   readonly onPeerClock: (peer: PeerId, wallMs: number, ageMs: number) => void
@@ -212,10 +214,13 @@ export class StoreAntiEntropy {
     const isHistoryDue = now - (this.#historyAt.get(peer) ?? Number.NEGATIVE_INFINITY) >= HISTORY_INTERVAL_MS
     const wantsHistory = requests !== undefined || isHistoryDue || records.firstSync.partialUntilMs > wallMs()
     const { callbacks = [], listsKeys = false } = requests ?? {}
-    const exchange = new Exchange(records, { peer, priorities, wantsHistory, listsKeys, startedAtMs: wallMs() })
+    const { count, sum } = records.totals
+    const initial = requests === undefined ? { count, sum } : undefined
+    const exchange = new Exchange(records, { peer, priorities, wantsHistory, listsKeys, startedAtMs: wallMs(), initial })
     const running = { exchange, callbacks, startedAt: now, sentAt: now, timer: 0 }
     this.#running.set(peer, running)
-    this.#continue(running)
+    if (initial === undefined) this.#continue(running)
+    else this.#host.afterPushes(() => this.#continue(running))
   }
 
   #onHistory({ exchange, sentAt }: Running, { history }: Summary): boolean {

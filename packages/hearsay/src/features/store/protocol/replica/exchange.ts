@@ -29,6 +29,8 @@ export interface ExchangeOptions {
   /** Whether to list the keys that differ. */
   readonly listsKeys: boolean
   readonly startedAtMs: number
+  /** This replica's records at the start. A peer with the same has nothing new, whatever was written here since. */
+  readonly initial: Fingerprint | undefined
 }
 
 /**
@@ -107,7 +109,11 @@ export class Exchange {
   /** Handles the response to `request`. Returns false if it is invalid. */
   onSummary({ ranges }: SummaryRequest, { fingerprints }: Summary): boolean {
     if (fingerprints.length !== ranges.length) return false
-    if (this.#level === undefined) this.peerRecords = (fingerprints[0] as Fingerprint).count
+    if (this.#level === undefined) {
+      const { count, sum } = fingerprints[0] as Fingerprint
+      this.peerRecords = count
+      if (count === this.options.initial?.count && sum === this.options.initial.sum) return true
+    }
     const differing = ranges.filter((range, i) => this.#needsRecords(range, fingerprints[i] as Fingerprint))
     if (differing.length === 0) return true
     if (this.#level !== undefined) this.#descend(this.#level, differing)

@@ -20,7 +20,8 @@ export interface RangeServerHost {
   /** The timer kind for which the owner must call {@link RangeServer.onTimer}. */
   readonly timer: number
   readonly wallMs: () => number
-  readonly isStorageFailing: () => boolean
+  /** Calls `send` once all earlier writes are durable and have been pushed, or at once if the storage is failing. */
+  readonly afterPushes: (send: () => void) => void
   readonly maxPageRecords: number
   readonly onInvalidMessage: (from: PeerId, reason: string) => void
 }
@@ -114,9 +115,7 @@ export class RangeServer {
   }
 
   #respond(to: PeerId, response: StoreMessage): void {
-    const send = (): void => void this.#host.bandwidth.send(to, response)
-    if (this.#host.isStorageFailing()) send()
-    else this.#host.records.whenFlushed(send)
+    this.#host.afterPushes(() => this.#host.bandwidth.send(to, response))
   }
 }
 

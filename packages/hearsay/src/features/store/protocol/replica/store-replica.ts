@@ -148,17 +148,18 @@ export class StoreReplica implements Layer<StoreMessage> {
       defer: setup.defer ?? ((action) => this.#deferByTimer(action)),
     })
     const maxPageRecords = strict ? MAX_SIGNED_PAGE_RECORDS : MAX_ITEMS.records
+    const afterPushes = (send: () => void): void => (this.isStorageFailing ? send() : this.#afterPushes(send))
     this.#server = new RangeServer(env, {
       records,
       bandwidth,
       timer: TIMER.server,
       wallMs,
       maxPageRecords,
-      isStorageFailing: () => this.isStorageFailing,
+      afterPushes,
       onInvalidMessage,
     })
     this.#antiEntropy = new StoreAntiEntropy(env, {
-      ...{ records, sampler, regions, bandwidth, wallMs, onInvalidMessage },
+      ...{ records, sampler, regions, bandwidth, wallMs, afterPushes, onInvalidMessage },
       priorities: priorityRanges(priorities),
       timer: TIMER.comparison,
       merge: (from, received) => this.#merge(from, received),
@@ -325,10 +326,7 @@ export class StoreReplica implements Layer<StoreMessage> {
    * false if it does not respond, rejects a record, or is about to leave.
    */
   requestPull(peer: PeerId, callback: (isStored: boolean) => void): void {
-    this.#records.whenFlushed(() => {
-      this.#pusher.flush()
-      this.#pulls.request(peer, callback)
-    })
+    this.#afterPushes(() => this.#pulls.request(peer, callback))
   }
 
   /** Stops confirming to peers that their writes are stored, because this replica is about to go away. */
@@ -449,6 +447,14 @@ export class StoreReplica implements Layer<StoreMessage> {
     if (this.size + keys <= this.options.maxKeys) return
     const nowMs = this.#wallMs()
     while (this.size + keys > this.options.maxKeys && records.hasDue(nowMs)) this.#commit(records.expire(nowMs))
+  }
+
+  /** Calls `send` once all earlier writes are durable and have been pushed, so that its message follows them. */
+  #afterPushes(send: () => void): void {
+    this.#records.whenFlushed(() => {
+      this.#pusher.flush()
+      send()
+    })
   }
 
   #deferByTimer(action: () => void): void {
