@@ -16,6 +16,7 @@ import {
   peekExpiry,
   type StoreRecord,
 } from './record.ts'
+import type { StorageMac } from './storage-mac.ts'
 import { MemoryStorage } from './storage.ts'
 
 /** A change to one key's record. `before` or `after` is undefined if there is no record. */
@@ -27,13 +28,21 @@ export interface Change {
   readonly shown?: EncodedRecord
 }
 
+/** The result of verifying a storage in strict mode. */
+export interface VerifiedStorage {
+  /** The keys whose stored records count as corrupt. */
+  readonly unverified: readonly string[]
+  /** Covers all other stored records. */
+  readonly mac: StorageMac
+}
+
 /** Options for a {@link RecordTable}. */
 export interface RecordTableOptions {
   /** Undefined keeps the records in memory. */
   readonly storage: RecordStorage | undefined
   readonly tombstoneMs: number
-  /** Present in strict mode. The stored records of the `unverified` keys count as corrupt. */
-  readonly strict?: { readonly unverified: Iterable<string> } | undefined
+  /** Present in strict mode. */
+  readonly strict?: Partial<VerifiedStorage> | undefined
   /** Called when a stored record turns out to be corrupt. */
   readonly onDamage: (key: string, reason: string) => void
 }
@@ -107,7 +116,7 @@ export class RecordTable {
 
   /** Yields the intact records in a range, in key order. Nothing may be written during the iteration. */
   *scan({ from, to }: KeyRange): Generator<EncodedRecord> {
-    for (const [key, bytes] of this.storage.entries(from < FIRST_KEY ? FIRST_KEY : from)) {
+    for (const [key, bytes] of this.#entries(from, to)) {
       if (!isBelow(key, to)) return
       const record = this.#decode(key, bytes)
       if (record !== undefined) yield record
@@ -116,7 +125,7 @@ export class RecordTable {
 
   /** Like {@link scan}, but only verifies the checksums, which is several times faster than decoding the records. */
   *scanBytes({ from, to }: KeyRange): Generator<readonly [key: string, bytes: Uint8Array]> {
-    for (const entry of this.storage.entries(from < FIRST_KEY ? FIRST_KEY : from)) {
+    for (const entry of this.#entries(from, to)) {
       const key = entry[0]
       if (!isBelow(key, to)) return
       if (!hasChecksum(entry[1]))
@@ -140,7 +149,10 @@ export class RecordTable {
    */
   write(changes: readonly Change[], onDurable: () => void, rows: StorageWrite[] = []): void {
     this.dropDamaged()
+    const mac = this.#options.strict?.mac
     for (const { key, before, after } of changes) {
+      if (before !== undefined) mac?.update(before.bytes, -1)
+      if (after !== undefined) mac?.update(after.bytes, 1)
       if (this.#damaged.size > 0) this.#damaged.delete(key)
       if (before !== undefined) this.#totals.remove(before)
       if (after !== undefined) this.#totals.add(after)
@@ -152,6 +164,7 @@ export class RecordTable {
       this.history.save(rows)
       this.firstSync.save(rows)
       if (changes.length > 0) rows.push([METADATA_KEYS.totals, encodeTotals(this.#totals)])
+      if (changes.length > 0 && mac !== undefined) rows.push(mac.row)
     }
     if (rows.length === 0) return this.whenFlushed(onDurable)
     this.#unflushed++
@@ -182,7 +195,7 @@ export class RecordTable {
     const changes: Change[] = []
     this.index.visitDue(nowMs, EXPIRY_BUDGET, ({ from, to }) => {
       let next = Number.POSITIVE_INFINITY
-      for (const [key, bytes] of this.storage.entries(from)) {
+      for (const [key, bytes] of this.#entries(from, to)) {
         if (!isBelow(key, to)) break
         const expiryMs = peekExpiry(bytes) // most records are not due, and decoding them would be most of the cost
         next = Math.min(
@@ -220,6 +233,11 @@ export class RecordTable {
     if (this.#newlyDamaged.length === 0) return
     while (this.#newlyDamaged.length > 0) for (const key of this.#newlyDamaged.splice(0)) this.index.refresh(key)
     if (this.index.isLoaded) this.#totals = this.index.totalsOf(ALL_KEYS)
+  }
+
+  /** May continue past `to`. */
+  #entries(from: string, to: string): Iterable<readonly [key: string, bytes: Uint8Array]> {
+    return this.storage.entries(from < FIRST_KEY ? FIRST_KEY : from, to === '' ? undefined : to)
   }
 
   #decode(key: string, bytes: Uint8Array): EncodedRecord | undefined {

@@ -23,7 +23,7 @@ import { RecordBuilder } from './record-builder.ts'
 import { RecordPusher } from './record-pusher.ts'
 import { decodeReceived, receiveRecords } from './record-receiver.ts'
 import type { RecordSignatures } from './record-signatures.ts'
-import { type Change, RecordTable } from './record-table.ts'
+import { type Change, RecordTable, type VerifiedStorage } from './record-table.ts'
 import { type EncodedRecord, hasValue, latestStamp } from './record.ts'
 import { NO_REGIONS, type RemoteRegions } from './regions.ts'
 import { ReplicaBackups } from './replica-backups.ts'
@@ -56,8 +56,8 @@ export interface StoreReplicaSetup {
   readonly priorities?: Readonly<Record<string, number>>
   /** The replicas in other regions. The sampler holds only those in this one. Default: none. */
   readonly regions?: RemoteRegions
-  /** Turns strict mode on. The caller has verified the stored records, except those of the `unverified` keys. */
-  readonly strict?: { readonly signatures: RecordSignatures; readonly unverified: readonly string[] } | undefined
+  /** Turns strict mode on. The caller has verified the storage, if there is one. */
+  readonly strict?: ({ readonly signatures: RecordSignatures } & Partial<VerifiedStorage>) | undefined
 }
 
 /**
@@ -148,17 +148,18 @@ export class StoreReplica implements Layer<StoreMessage> {
       defer: setup.defer ?? ((action) => this.#deferByTimer(action)),
     })
     const maxPageRecords = strict ? MAX_SIGNED_PAGE_RECORDS : MAX_ITEMS.records
+    const afterPushes = (send: () => void): void => (this.isStorageFailing ? send() : this.#afterPushes(send))
     this.#server = new RangeServer(env, {
       records,
       bandwidth,
       timer: TIMER.server,
       wallMs,
       maxPageRecords,
-      isStorageFailing: () => this.isStorageFailing,
+      afterPushes,
       onInvalidMessage,
     })
     this.#antiEntropy = new StoreAntiEntropy(env, {
-      ...{ records, sampler, regions, bandwidth, wallMs, onInvalidMessage },
+      ...{ records, sampler, regions, bandwidth, wallMs, afterPushes, onInvalidMessage },
       priorities: priorityRanges(priorities),
       timer: TIMER.comparison,
       merge: (from, received) => this.#merge(from, received),
@@ -325,10 +326,7 @@ export class StoreReplica implements Layer<StoreMessage> {
    * false if it does not respond, rejects a record, or is about to leave.
    */
   requestPull(peer: PeerId, callback: (isStored: boolean) => void): void {
-    this.#records.whenFlushed(() => {
-      this.#pusher.flush()
-      this.#pulls.request(peer, callback)
-    })
+    this.#afterPushes(() => this.#pulls.request(peer, callback))
   }
 
   /** Stops confirming to peers that their writes are stored, because this replica is about to go away. */
@@ -449,6 +447,14 @@ export class StoreReplica implements Layer<StoreMessage> {
     if (this.size + keys <= this.options.maxKeys) return
     const nowMs = this.#wallMs()
     while (this.size + keys > this.options.maxKeys && records.hasDue(nowMs)) this.#commit(records.expire(nowMs))
+  }
+
+  /** Calls `send` once all earlier writes are durable and have been pushed, so that its message follows them. */
+  #afterPushes(send: () => void): void {
+    this.#records.whenFlushed(() => {
+      this.#pusher.flush()
+      send()
+    })
   }
 
   #deferByTimer(action: () => void): void {
