@@ -382,6 +382,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     ...{ ring: topic, isOpen: flag, version: uint, weight: float, seen: uint, held: few(uint), wantsReply: flag },
     claims: few(fc.record({ shard: uint, generation: uint })),
     members: few(fc.record({ instance: uint, version: uint })),
+    digest: uint,
     left: few(uint),
   }),
   of(CATALOG_PROTOCOL, CATALOG_TAGS.push, { deltas: catalogDeltas }),

@@ -1,12 +1,17 @@
 import { Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { type Counter, CounterRing, keysOf } from '../../../../../test/support/counter-ring.ts'
-import type { Ring, RingOptions } from './api.ts'
+import { type Ring, type RingOptions, ring as plugin } from './index.ts'
 
 describe('ring: churn', () => {
-  it.each([0, 2, 3])(
-    'serves a key on one member and keeps its state, with slow gossip, reused names, reopened rings and broken connections (seed %i)',
-    async (seed) => {
+  it.each([
+    [0, 0],
+    [2, 0],
+    [3, 0],
+    [1, 33],
+  ])(
+    'serves a key on one member and keeps its state, with slow gossip, reused names, reopened rings and broken connections (seed %i, %i other members with the plugin)',
+    async (seed, others) => {
       const cluster = new CounterRing({ seed, latency: { kind: 'uniform', minMs: 0.2, maxMs: 5 } })
       const { net } = cluster
       const rng = new Rng(seed)
@@ -21,7 +26,8 @@ describe('ring: churn', () => {
           delete: (key) => maybeLater(() => counts.delete(key)),
         },
       })
-      const anchor = await cluster.add('anchor', optionsFor)
+      const seeds = await net.createCluster(others, { plugins: [plugin()] })
+      const anchor = await cluster.add('anchor', optionsFor, { join: seeds[0]?.address ?? [] })
       const rings = new Map<Counter, Ring>([[anchor, anchor.ring]])
       const idle = new Set<Counter>()
       const freeNames: string[] = []

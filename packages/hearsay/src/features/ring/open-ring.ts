@@ -229,7 +229,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
 
   /** Gives up all keys. Resolves with those that remain, when nothing more can be handed over or the wait has ended. */
   async handOver(limits: WaitOptions): Promise<string[]> {
-    const { ownership, counters } = this.context
+    const { ownership, counters, run } = this.context
     const hasNoOwner = (): boolean => ownership.isReady && ownership.placement.candidates.length === 0
     const isDone = (): boolean =>
       this.#scanned === ownership.placement &&
@@ -237,9 +237,10 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     const wasLeaving = this.#isLeaving
     this.#isLeaving = true
     this.updateWeight()
+    if (ownership.isLarge && !wasLeaving && !this.#isStopped) run(() => ownership.refresh())
     this.flush()
     try {
-      if ((await this.#waiters.wait(isDone, limits)) && !wasLeaving && counters.served > 0)
+      if ((await this.#waiters.wait(isDone, limits)) && !wasLeaving && (counters.served > 0 || ownership.isLarge))
         await this.#waiters.wait(() => ownership.isReady, { signal: limits.signal, timeoutMs: ANNOUNCE_MS })
     } catch {
       // aborted or closed: the result says what remains

@@ -54,6 +54,51 @@ function createMember() {
   return { layer, ownership, sent, events, kept, advance, hear, report, pause }
 }
 
+/** One of 41 members, all of which have answered it with version 1, but with no digest. */
+function createLargeRing() {
+  const sent = new Map<PeerId, RingStatus & { channel: string }>()
+  const clock = { now: 0 }
+  const send = (to: PeerId, status: RingStatus, channel: string): unknown => sent.set(to, { ...status, channel })
+  const env = { now: () => clock.now, send, emit() {}, setTimer() {}, clearTimer() {} }
+  const neighbors = Array.from({ length: 40 }, (_, i) => (i + 1) as PeerId)
+  const peers = { neighbors, instanceOf: Number, nameOf: String, locationOf: () => ({ zone: '' }) }
+  const layer = new RingLayer(env as never, peers as never, 'self', MAX_PAUSE_MS)
+  const ownership = layer.open('ring', 1, TIMEOUT_MS)
+  /** Delivers a status that asks for a reply, and returns the reply. */
+  const ask = (from: PeerId, fields: Partial<RingStatus> = {}): RingStatus & { channel: string } => {
+    layer.onMessage(from, { ...closedStatus('ring', 1, 0), isOpen: true, wantsReply: true, ...fields })
+    ownership.flush([])
+    return sent.get(from) as RingStatus & { channel: string }
+  }
+  ownership.onJoined()
+  for (const peer of neighbors) ask(peer)
+  return { ownership, sent, clock, ask, digest: ask(OLD).digest }
+}
+
+describe('ownership in a large ring', () => {
+  it('confirms a peer without a list only if that peer knows the same members and versions', () => {
+    const { ask, digest } = createLargeRing()
+    expect(ask(OLD)).toMatchObject({ seen: 0, members: [], channel: 'datagram' })
+    expect(ask(OLD, { digest })).toMatchObject({ seen: 1, members: [], channel: 'datagram' })
+    ask(OTHER, { version: 2 })
+    expect(ask(OLD, { digest })).toMatchObject({ seen: 0, members: [] })
+  })
+
+  it('sends the list on a connection if the digests keep differing', () => {
+    const { ask, clock } = createLargeRing()
+    for (clock.now = 500; clock.now < 2000; clock.now += 500) expect(ask(OLD).seen).toBe(0)
+    expect(ask(OLD)).toMatchObject({ seen: 1, members: { length: 39 }, channel: 'connection' })
+  })
+
+  it('sends the list when it closes, except to the peers that know it', () => {
+    const { ownership, sent, ask, digest } = createLargeRing()
+    ask(OLD, { digest })
+    ownership.close()
+    expect(sent.get(OLD)).toMatchObject({ isOpen: false, members: [] })
+    expect(sent.get(OTHER)).toMatchObject({ isOpen: false, members: { length: 39 }, channel: 'connection' })
+  })
+})
+
 describe('ownership', () => {
   it('serves a gained shard only when every peer has seen the change, and keeps serving the others', () => {
     const { ownership, kept, hear } = createMember()
@@ -79,6 +124,14 @@ describe('ownership', () => {
     expect(ownership.serves(SHARD)).toBe(false)
     hear(OTHER, 2)
     expect(ownership.serves(SHARD)).toBe(true)
+  })
+
+  it('keeps waiting for a listed member if a later status has no list and confirms nothing', () => {
+    const { ownership, hear, report } = createMember()
+    hear(OLD, 2, NEWCOMER)
+    hear(OLD, 2, { seen: 0 })
+    report('member-gone', OLD)
+    expect(ownership.serves(SHARD)).toBe(false)
   })
 
   it('does not wait for a listed member that is gone', () => {

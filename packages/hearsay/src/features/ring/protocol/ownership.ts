@@ -1,4 +1,4 @@
-import type { BoundedMap } from 'hearsay-common'
+import { avalanche, type BoundedMap } from 'hearsay-common'
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { MemberLocation, Peers, QuorumLease } from '../../../core/ports.ts'
 import { type Candidate, candidate, outranks, Placement } from './placement.ts'
@@ -20,6 +20,11 @@ const REORDER_MS = 1000
 const MAX_GENERATION = 0xffff_ffff
 /** The number of changes of peers that a node remembers while it waits for confirmations. */
 const MAX_HISTORY = 1024
+/** With more peers, an exchange of statuses starts with datagrams, and with digests in place of the lists of members. */
+const MAX_DIRECT_PEERS = 32
+/** An exchange that takes longer continues with lists, on a connection. */
+const DIGEST_TIMEOUT_MS = 2000
+const DIGEST_RANGE = 2 ** 48
 const NOT_WAITING = { deadline: Number.POSITIVE_INFINITY, isOverdue: false } as const
 
 /** The other live members that speak the ring protocol. */
@@ -64,6 +69,13 @@ class Peer {
   isReplyDue = false
   /** The number of held shards in the last status that was sent to the peer. */
   sentHeld = 0
+  /** The digest in the peer's last status. */
+  digest = 0
+  /** Whether the last status that was sent to the peer confirmed nothing, because the digests differed. */
+  isWithheld = false
+  /** When the first and the last status of the latest exchange were sent. */
+  firstSentAt = 0
+  lastSentAt = Number.NEGATIVE_INFINITY
 
   constructor(id: PeerId, instance: number) {
     this.id = id
@@ -146,6 +158,11 @@ export class Ownership {
     return this.#isConfirmed
   }
 
+  /** Whether statuses carry digests. Closing is then far cheaper if it follows an exchange with every peer. */
+  get isLarge(): boolean {
+    return this.#peers.size > MAX_DIRECT_PEERS
+  }
+
   /** The current term of the lease, or 0 if there is none. It is always 1 in a ring that needs no lease. */
   get term(): number {
     return this.#lease?.term ?? 1
@@ -209,6 +226,11 @@ export class Ownership {
     this.#announce({ ...this.#self, weight, claims: weight > 0 ? this.#self.claims : new Map() })
   }
 
+  /** Starts an exchange with every peer, even if nothing has changed. */
+  refresh(): void {
+    this.#announce(this.#self)
+  }
+
   /** Makes this node the owner of some shards. Returns false if it has no weight, or would have too many claims. */
   claim(shards: readonly number[]): boolean {
     const claims = new Map(this.#self.claims)
@@ -259,28 +281,41 @@ export class Ownership {
    */
   flush(held: readonly number[]): void {
     const now = this.#context.env.now()
-    const members = [...this.#peers.values()].filter((peer) => peer.candidate !== undefined || peer.version === 0)
+    const members = [...this.#peers.values()].filter(isListed)
+    const total = members.reduce((sum, member) => (sum + hashOf(member)) % DIGEST_RANGE, 0)
     for (const peer of this.#peers.values()) {
       const { candidate: rival } = peer
       const heldForPeer = rival === undefined ? [] : held.filter((shard) => outranks(rival, this.#self, shard))
       const wantsReply = peer.pollAt <= now
-      if (!wantsReply && !peer.isReplyDue && heldForPeer.length === peer.sentHeld) continue
+      const isDue = wantsReply || peer.isReplyDue || heldForPeer.length !== peer.sentHeld
+      if (!isDue && !peer.isWithheld) continue
+      const digest = isListed(peer) ? (total + DIGEST_RANGE - hashOf(peer)) % DIGEST_RANGE : total
+      const knowsMembers = this.isLarge && digest === peer.digest
+      if (!isDue && !knowsMembers) continue
+      if (now - peer.lastSentAt > 2 * MAX_POLL_MS) peer.firstSentAt = now
+      peer.lastSentAt = now
+      const isBrief = this.isLarge && now - peer.firstSentAt < DIGEST_TIMEOUT_MS && (knowsMembers || this.#isOpen)
+      peer.isWithheld = isBrief && !knowsMembers
+      const listed = isBrief || knowsMembers ? [] : members.filter((other) => other !== peer)
+      const confirms = !peer.isWithheld && (this.#hasJoined || !this.#isOpen)
       if (wantsReply) {
         peer.pollAt = now + peer.pollMs
         peer.pollMs = Math.min(2 * peer.pollMs, MAX_POLL_MS)
       }
       peer.isReplyDue = false
       peer.sentHeld = heldForPeer.length
-      this.#send(peer, {
-        ...closedStatus(this.ring, this.#version, this.#hasJoined || !this.#isOpen ? peer.version : 0),
+      const status = {
+        ...closedStatus(this.ring, this.#version, confirms ? peer.version : 0),
         isOpen: this.#isOpen,
         weight: this.#self.weight,
         claims: [...this.#self.claims].map(([shard, generation]) => ({ shard, generation })),
         held: heldForPeer,
-        members: members.filter((other) => other !== peer).map(({ instance, version }) => ({ instance, version })),
+        members: listed.map(({ instance, version }) => ({ instance, version })),
+        digest,
         left: [...this.#context.left.keys()],
         wantsReply,
-      })
+      }
+      this.#context.env.send(peer.id, status, isBrief ? 'datagram' : 'connection')
     }
     this.#scheduleNext()
   }
@@ -319,7 +354,10 @@ export class Ownership {
     peer.seen = status.seen
     for (const instance of status.left) this.#context.gone.set(instance, true)
     if (!status.isOpen) this.#awaitSuccessors(peer, status.members)
-    peer.missing = status.isOpen ? status.members : status.members.filter(({ version }) => version === 0)
+    if (status.seen > 0 || status.members.length > 0)
+      peer.missing = status.isOpen ? status.members : status.members.filter(({ version }) => version === 0)
+    peer.digest = status.digest
+    peer.isWithheld &&= status.isOpen
     peer.held = held
     if (isNew) {
       peer.version = status.version
@@ -333,8 +371,9 @@ export class Ownership {
   onTimer(): void {
     const { env } = this.#context
     this.#timerAt = Number.POSITIVE_INFINITY
-    const late = [...this.#peers.values()].filter(({ deadline, isOverdue }) => !isOverdue && deadline <= env.now())
-    const lateSuccessors = [...this.#successors].filter(([, { deadline }]) => deadline <= env.now())
+    const now = env.now()
+    const late = [...this.#peers.values()].filter(({ deadline, isOverdue }) => !isOverdue && deadline <= now)
+    const lateSuccessors = [...this.#successors].filter(([, { deadline }]) => deadline <= now)
     for (const [peer] of lateSuccessors) {
       env.emit({ type: 'timeout', ring: this.ring, peer })
       this.#successors.delete(peer)
@@ -388,12 +427,13 @@ export class Ownership {
   }
 
   #rivals(): Candidate[] {
-    return [...this.#peers.values()].flatMap((peer) => peer.candidate ?? [])
+    return Array.from(this.#peers.values(), (peer) => peer.candidate).filter((rival) => rival !== undefined)
   }
 
   /** Works out which peers this node is waiting for. */
   #review(): void {
     const { env } = this.#context
+    const now = env.now()
     const holders: Peer[] = []
     for (const [id, successors] of this.#successors) {
       successors.missing = successors.missing.filter((member) => !this.#knows(member))
@@ -408,11 +448,14 @@ export class Ownership {
       const isHolder = this.#ownsAny(peer.held)
       if (isHolder) holders.push(peer)
       if (!hasConfirmed) this.#isConfirmed = false
-      if (hasConfirmed && !isHolder)
-        Object.assign(peer, NOT_WAITING, { pollAt: Number.POSITIVE_INFINITY, pollMs: MIN_POLL_MS })
-      else {
-        peer.deadline = Math.min(peer.deadline, env.now() + this.#timeoutMs)
-        peer.pollAt = Math.min(peer.pollAt, env.now() + peer.pollMs)
+      if (peer.isWithheld) this.scheduleFlush(0) // the digests may be equal now
+      if (hasConfirmed && !isHolder) {
+        peer.deadline = peer.pollAt = Number.POSITIVE_INFINITY
+        peer.isOverdue = false
+        peer.pollMs = MIN_POLL_MS
+      } else {
+        peer.deadline = Math.min(peer.deadline, now + this.#timeoutMs)
+        peer.pollAt = Math.min(peer.pollAt, now + peer.pollMs)
       }
     }
     this.#holders = holders
@@ -443,14 +486,21 @@ export class Ownership {
     for (const { deadline } of this.#successors.values()) at = Math.min(at, deadline)
     return at
   }
+}
 
-  #send(peer: Peer, status: RingStatus): void {
-    this.#context.env.send(peer.id, status, 'connection')
-  }
+function isListed(peer: Peer): boolean {
+  return peer.candidate !== undefined || peer.version === 0
+}
+
+/** Returns a number below `DIGEST_RANGE`. A digest is the sum of these. */
+function hashOf({ instance, version }: MemberVersion): number {
+  const high = avalanche(avalanche(avalanche(instance) ^ (instance / 2 ** 32)) ^ version)
+  const low = avalanche(avalanche(avalanche(instance / 2 ** 32) ^ version) ^ instance)
+  return (high >>> 0) * 2 ** 16 + (low >>> 16)
 }
 
 /** Returns the status of a member that does not have a ring open. */
 export function closedStatus(ring: string, version: number, seen: number): RingStatus {
-  const nothing = { weight: 0, claims: [], held: [], members: [], left: [], wantsReply: false }
+  const nothing = { weight: 0, claims: [], held: [], members: [], digest: 0, left: [], wantsReply: false }
   return { tag: RING_TAGS.status, ring, isOpen: false, version, seen, ...nothing }
 }

@@ -34,11 +34,13 @@ export interface RingStatus {
   readonly version: number
   readonly weight: number
   readonly claims: readonly { readonly shard: number; readonly generation: number }[]
-  /** The receiver's version, as the sender knows it. 0 until the sender has joined its cluster. */
+  /** The receiver's version, as the sender knows it. 0 confirms nothing, as when the sender has yet to join its cluster. */
   readonly seen: number
   readonly held: readonly number[]
   /** The other members of the ring that the sender knows, and may have handed keys to. Those that have yet to answer have version 0. */
   readonly members: readonly MemberVersion[]
+  /** A digest of that list. The list itself is left out if the receiver has sent the same digest, or may be if `seen` is 0. */
+  readonly digest: number
   /** The instances that the sender has most recently seen leave. The receiver may never hear of them otherwise. */
   readonly left: readonly number[]
   readonly wantsReply: boolean
@@ -83,6 +85,7 @@ export const RING_PROTOCOL: Protocol<RingMessage, RingEvent> = {
       seen: UINT,
       held: list(UINT, SHARD_COUNT),
       members: list(record({ instance: UINT, version: UINT }), MAX_MEMBERS),
+      digest: UINT,
       left: list(UINT, MAX_LEFT),
       wantsReply: FLAG,
     }),

@@ -56,7 +56,7 @@ export class RingLayer implements Layer<RingMessage> {
       if (load >= 0 && Number.isFinite(load)) env.emit({ type: 'load', ring, member: peers.nameOf(from) ?? '', load })
     } else if (ownership !== undefined) ownership.onStatus(from, message)
     else if (message.isOpen || message.wantsReply)
-      env.send(from, closedStatus(ring, this.#version, message.version), 'connection')
+      env.send(from, closedStatus(ring, this.#version, message.version), 'datagram')
   }
 
   onTimer(_kind: number, key: number): void {
