@@ -10,8 +10,8 @@ const BATCH_TIMEOUT_MS = 250
 /** The delay before a member is asked again. It doubles with each try. */
 const RETRY_MS = 500
 const MAX_RETRY_MS = 4000
-/** In a larger cluster, the first tries are datagrams, so that a search does not connect to every member. */
-const MAX_CONNECTED = 32
+/** In a larger cluster, the first tries are datagrams, so that no node is connected to every member. */
+export const MAX_CONNECTED = 32
 const DATAGRAM_TRIES = 3
 
 /** The rendezvous layer, as a search needs it. */

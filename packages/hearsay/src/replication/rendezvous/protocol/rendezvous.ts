@@ -21,7 +21,7 @@ import {
 } from './messages.ts'
 import { type RendezvousOptions, rendezvousOptions } from './options.ts'
 import { PeerLists } from './peer-lists.ts'
-import { MemberSweep, type SearchHost } from './peer-search.ts'
+import { MAX_CONNECTED, MemberSweep, type SearchHost } from './peer-search.ts'
 import { TrackerSet } from './tracker-set.ts'
 import { lostTrackers, type MissingMembers } from './witness.ts'
 
@@ -29,6 +29,8 @@ import { lostTrackers, type MissingMembers } from './witness.ts'
 interface Registration {
   readonly interest: Uint8Array
   trackers: TrackerSet
+  /** The trackers that have not answered the last renewal. */
+  unanswered: readonly PeerId[]
   readonly hasState: () => boolean
   /** The searches that have recently sent queries, by id. */
   readonly searches: BoundedMap<number, MemberSweep>
@@ -87,6 +89,7 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
     const registration = {
       interest,
       trackers: this.#selectTrackers(interest),
+      unanswered: [],
       hasState,
       searches: new BoundedMap<number, MemberSweep>(MAX_SEARCHES),
     }
@@ -138,7 +141,11 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
 
   onMessage(from: PeerId, message: RendezvousMessage): void {
     if (!this.includes(from)) return
-    if (message.tag === RENDEZVOUS_TAGS.peers) return this.#onPeersFound(message)
+    if (message.tag === RENDEZVOUS_TAGS.peers) {
+      const registration = this.#registrations.get(toHex(message.interest))
+      if (registration !== undefined) registration.unanswered = registration.unanswered.filter((peer) => peer !== from)
+      return this.#onPeersFound(message)
+    }
     if (message.tag === RENDEZVOUS_TAGS.answer) return this.#onAnswer(from, message)
     if (message.tag === RENDEZVOUS_TAGS.query) {
       const answer = this.#answer(message)
@@ -146,17 +153,21 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
     }
     const { interest } = message
     const result: RendezvousPeers = { tag: RENDEZVOUS_TAGS.peers, interest, peers: this.#receive(from, message) }
-    this.#env.send(from, result, 'connection')
+    // a node's transport answers on the connection if the lookup came from there
+    this.#env.send(from, result, this.#isLarge ? 'datagram' : 'connection')
   }
 
-  /** Renews one interest, in round-robin order. */
+  /** Renews one interest, in round-robin order. Renewals on connections would keep a tracker connected to every peer. */
   onTimer(): void {
     this.#isRenewing = false
     for (const [key, registration] of this.#registrations) {
       registration.trackers = this.#selectTrackers(registration.interest)
       this.#registrations.delete(key)
       this.#registrations.set(key, registration)
-      this.#sendLookup(registration.trackers.peers, registration.interest, true)
+      const { trackers, interest, unanswered } = registration
+      registration.unanswered = [...trackers.peers]
+      for (const tracker of trackers.peers)
+        this.#sendLookup([tracker], interest, true, this.#isLarge && !unanswered.includes(tracker))
       break
     }
     this.#renewLater()
@@ -189,6 +200,10 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
     }
   }
 
+  get #isLarge(): boolean {
+    return this.#peers.neighbors.length > MAX_CONNECTED
+  }
+
   #selectTrackers(interest: Uint8Array): TrackerSet {
     const trackers = new TrackerSet(interest, this.#options.trackers)
     trackers.offer(this.#name, this.#env.self)
@@ -196,10 +211,10 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
     return trackers
   }
 
-  #sendLookup(trackers: readonly PeerId[], interest: Uint8Array, isInterested: boolean): void {
+  #sendLookup(trackers: readonly PeerId[], interest: Uint8Array, isInterested: boolean, isDatagram = false): void {
     const lookup: RendezvousLookup = { tag: RENDEZVOUS_TAGS.lookup, interest, isInterested }
     for (const tracker of trackers) {
-      if (tracker !== this.#env.self) this.#env.send(tracker, lookup, 'connection')
+      if (tracker !== this.#env.self) this.#env.send(tracker, lookup, isDatagram ? 'datagram' : 'connection')
       else this.#onPeersFound({ interest, peers: this.#receive(tracker, lookup) })
     }
   }
