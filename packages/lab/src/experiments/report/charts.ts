@@ -125,7 +125,8 @@ function hasMeasured({ series }: Figure): boolean {
   return series.some(({ points }) => points.some(({ measure }) => measure !== undefined))
 }
 
-function valueAxis(name: string, isLogarithmic: boolean): object {
+/** Returns the options of a numeric axis. */
+export function valueAxis(name: string, isLogarithmic: boolean): object {
   return {
     type: isLogarithmic ? 'log' : 'value',
     name,
@@ -156,7 +157,8 @@ function segments(data: readonly object[]): object {
   return { data, symbol: 'none', precision: -1, silent: true, label: { show: false }, lineStyle: { type: 'solid' } }
 }
 
-function render(height: number, option: EChartsCoreOption): string {
+/** Renders ECharts options as SVG, in the report's width and colors. */
+export function render(height: number, option: EChartsCoreOption): string {
   const chart = init(null, null, { renderer: 'svg', ssr: true, width: WIDTH, height })
   try {
     chart.setOption({ animation: false, color: COLORS, backgroundColor: 'var(--card, #ffffff)', ...option })
