@@ -19,15 +19,15 @@ type Counts = Record<(typeof KINDS)[number], number>
  * an operation cheaper. Raise one only if the change is worth that cost.
  */
 const RECORDED = {
-  'idle second': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
-  'message of 1 KiB, every node publishing': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
-  'message of 1 KiB, one node publishing': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
-  'burst of 100 messages of 100 bytes': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
-  'request of 1 KiB': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
-  'request of 1 MB': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
-  'ring request': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
-  'cache invalidation': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
-  'store write of 1 KiB': { datagrams: 0, writes: 0, bytes: 0, timers: 0 },
+  'idle second': { datagrams: 30, writes: 0.53, bytes: 3747, timers: 33.93 },
+  'message of 1 KiB, every node publishing': { datagrams: 0, writes: 7.03, bytes: 7647, timers: 1.56 },
+  'message of 1 KiB, one node publishing': { datagrams: 0.66, writes: 7.49, bytes: 7637, timers: 3.66 },
+  'burst of 100 messages of 100 bytes': { datagrams: 1.26, writes: 9.38, bytes: 71_262, timers: 6.11 },
+  'request of 1 KiB': { datagrams: 0, writes: 2.02, bytes: 2116, timers: 3.11 },
+  'request of 1 MB': { datagrams: 0, writes: 34.98, bytes: 2_000_870, timers: 11.78 },
+  'ring request': { datagrams: 0, writes: 1.78, bytes: 101, timers: 1.75 },
+  'cache invalidation': { datagrams: 14, writes: 0, bytes: 1051, timers: 2 },
+  'store write of 1 KiB': { datagrams: 0, writes: 8.6, bytes: 7746, timers: 3.71 },
 } satisfies Record<string, Counts>
 
 type Node = Awaited<ReturnType<ReturnType<typeof createNetwork>['createNode']>>

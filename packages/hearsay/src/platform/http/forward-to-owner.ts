@@ -183,7 +183,8 @@ function sendError(response: ServerResponse, { code, message }: HearsayError): v
   const body = JSON.stringify({ code, message })
   const headers = { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }
   response.statusMessage = ''
-  response.writeHead(STATUS[code] ?? 503, { ...headers, 'cache-control': 'no-store' }).end(body)
+  const date = new Date().toUTCString() // Node.js would cache its own with a timer, which keeps this request's context
+  response.writeHead(STATUS[code] ?? 503, { ...headers, date, 'cache-control': 'no-store' }).end(body)
 }
 
 function readKey<Request>(keyOf: ForwardOptions<Request>['key'], request: Request): string | undefined {
