@@ -58,10 +58,9 @@ export function describeStorage(
         const check = (): void => {
           for (const from of [...KEYS, ...BOUNDS])
             expect(keysOf(storage, from)).toEqual(KEYS.filter((key) => key >= from))
-          for (const [from, to] of [...KEYS, ...BOUNDS].flatMap((to) =>
-            ['', 'a\0', '\uffee'].map((from) => [from, to] as const),
-          ))
-            expect(keysOf(storage, from, to)).toEqual(KEYS.filter((key) => key >= from && key < to))
+          for (const to of [...KEYS, ...BOUNDS])
+            for (const from of ['', 'a\0', '\uffee'])
+              expect(keysOf(storage, from, to)).toEqual(KEYS.filter((key) => key >= from && key < to))
           expect(KEYS.map((key) => textOf(storage.get(key)))).toEqual(KEYS)
         }
         check()

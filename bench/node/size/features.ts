@@ -70,7 +70,7 @@ function feature<const P extends readonly AnyPlugin[]>(
   use: (node: HearsayNode<P>, position: number) => unknown,
   maxSize = 1000,
 ): Feature {
-  return { name, maxSize, options: () => ({ plugins }), use: use as Feature['use'] }
+  return { name, maxSize, options: () => ({ plugins }), use }
 }
 
 async function useTopic(node: HearsayNode, isPublisher: boolean): Promise<void> {

@@ -106,14 +106,15 @@ function publisher(node: Node, messages: number, bytes: number = PAYLOAD.length)
 }
 
 function caller(node: Node, payload: Uint8Array): () => unknown {
-  node.handle('echo', (request) => request)
+  node.handle('echo', (request: Uint8Array) => request)
   return () => node.request('n1', 'echo', payload)
 }
 
-async function countPerSecond({ perSecond, open, isEveryNode }: Workload, seconds: number): Promise<Counts> {
+async function countPerSecond(workload: Workload, seconds: number): Promise<Counts> {
+  const { perSecond, isEveryNode } = workload
   const net = createNetwork()
   const nodes = await net.createCluster(NODES, (i) => ({ name: `n${i}`, key: new Uint8Array(32) }))
-  const operations = await net.settle(Promise.all(nodes.map(async (node) => open(node))))
+  const operations = await net.settle(Promise.all(nodes.map(async (node) => workload.open(node))))
   const results: unknown[] = []
   const runFor = async (duration: number): Promise<void> => {
     for (let i = 0; i < duration * perSecond; i++) {

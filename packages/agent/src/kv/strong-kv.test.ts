@@ -40,7 +40,9 @@ async function expire(agent: KvAgent, id: string): Promise<void> {
 function beforeNextCommit(agent: KvAgent, action: () => Promise<unknown>): void {
   const transact = storeOf(agent).transact.bind(storeOf(agent))
   const spy = vi.spyOn(storeOf(agent), 'transact').mockImplementation(async (transaction) => {
-    if (transaction.guards?.some((guard) => 'modRevision' in guard && 'key' in guard && guard.key.startsWith(FOLDERS.kv))) {
+    if (
+      transaction.guards?.some((guard) => 'modRevision' in guard && 'key' in guard && guard.key.startsWith(FOLDERS.kv))
+    ) {
       spy.mockRestore()
       await action()
     }

@@ -47,7 +47,10 @@ export class WriteBuffer {
       const isReplaced = !next.done && next.value[0] === key
       if (!isReplaced && !this.#isDeleted(key)) yield entry
     }
-    for (; !next.done && (to === undefined || next.value[0] < to); next = written.next()) yield next.value
+    for (; !next.done; next = written.next()) {
+      if (to !== undefined && next.value[0] >= to) return
+      yield next.value
+    }
   }
 
   #isDeleted(key: string): boolean {

@@ -24,7 +24,7 @@ const MAX_HISTORY = 1024
 const MAX_DIRECT_PEERS = 32
 /** An exchange that takes longer continues with lists, on a connection. */
 const DIGEST_TIMEOUT_MS = 2000
-const DIGEST_RANGE = 2 ** 48
+const DIGEST_RANGE = 0x1_0000_0000_0000
 const NOT_WAITING = { deadline: Number.POSITIVE_INFINITY, isOverdue: false } as const
 
 /** The other live members that speak the ring protocol. */
@@ -494,9 +494,9 @@ function isListed(peer: Peer): boolean {
 
 /** Returns a number below `DIGEST_RANGE`. A digest is the sum of these. */
 function hashOf({ instance, version }: MemberVersion): number {
-  const high = avalanche(avalanche(avalanche(instance) ^ (instance / 2 ** 32)) ^ version)
-  const low = avalanche(avalanche(avalanche(instance / 2 ** 32) ^ version) ^ instance)
-  return (high >>> 0) * 2 ** 16 + (low >>> 16)
+  const high = avalanche(avalanche(avalanche(instance) ^ (instance / 0x1_0000_0000)) ^ version)
+  const low = avalanche(avalanche(avalanche(instance / 0x1_0000_0000) ^ version) ^ instance)
+  return (high >>> 0) * 0x1_0000 + (low >>> 16)
 }
 
 /** Returns the status of a member that does not have a ring open. */

@@ -216,7 +216,14 @@ export class StoreAntiEntropy {
     const { callbacks = [], listsKeys = false } = requests ?? {}
     const { count, sum } = records.totals
     const initial = requests === undefined ? { count, sum } : undefined
-    const exchange = new Exchange(records, { peer, priorities, wantsHistory, listsKeys, startedAtMs: wallMs(), initial })
+    const exchange = new Exchange(records, {
+      peer,
+      priorities,
+      wantsHistory,
+      listsKeys,
+      startedAtMs: wallMs(),
+      initial,
+    })
     const running = { exchange, callbacks, startedAt: now, sentAt: now, timer: 0 }
     this.#running.set(peer, running)
     if (initial === undefined) this.#continue(running)

@@ -9,7 +9,7 @@ interface Page {
 
 /** An address is a page number, followed by 14 bits of offset and 10 bits of length. */
 const LENGTH_BITS = 10
-const PAGE_ADDRESSES = 2 ** 24
+const PAGE_ADDRESSES = 0x100_0000
 /** A record of at least this length has a page of its own, and is never moved. */
 const LARGE = (1 << LENGTH_BITS) - 1
 const MIN_PAGE_BYTES = 2048
