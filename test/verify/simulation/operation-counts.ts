@@ -5,7 +5,7 @@ import { VirtualSocket } from '../../../packages/hearsay/src/testing/virtual-tcp
 import type { Check } from '../check.ts'
 
 const NODES = 8
-const SECONDS = { small: 5, full: 60 }
+const SECONDS = 20
 const KINDS = ['datagrams', 'writes', 'bytes', 'timers'] as const
 /** How far a count may exceed its recorded value: by a share, plus an amount that covers the counts near zero. */
 const TOLERANCE = { share: 0.1, amount: 0.05 }
@@ -19,7 +19,7 @@ type Counts = Record<(typeof KINDS)[number], number>
  * an operation cheaper. Raise one only if the change is worth that cost.
  */
 const RECORDED = {
-  'idle second': { datagrams: 30, writes: 0.53, bytes: 3747, timers: 33.93 },
+  'idle second': { datagrams: 30, writes: 0, bytes: 3399, timers: 32.2 },
   'message of 1 KiB, every node publishing': { datagrams: 0, writes: 7.03, bytes: 7647, timers: 1.56 },
   'message of 1 KiB, one node publishing': { datagrams: 0.66, writes: 7.49, bytes: 7637, timers: 3.66 },
   'burst of 100 messages of 100 bytes': { datagrams: 1.26, writes: 9.38, bytes: 71_262, timers: 6.11 },
@@ -77,12 +77,12 @@ const WORKLOADS: Readonly<Record<keyof typeof RECORDED, Workload>> = {
 export const check: Check = {
   name: 'operation-counts',
   title: 'no operation needs more datagrams, writes, bytes or timers than was recorded',
-  async run(size, report) {
+  async run(_size, report) {
     let idle: Counts | undefined
     for (const [name, recorded] of Object.entries(RECORDED)) {
       report.progress(name)
       const workload = WORKLOADS[name as keyof typeof RECORDED]
-      const perSecond = await countPerSecond(workload, SECONDS[size])
+      const perSecond = await countPerSecond(workload)
       const figures = KINDS.map((kind) => {
         const count = (perSecond[kind] - (idle?.[kind] ?? 0)) / workload.perSecond
         const limit = recorded[kind] * (1 + TOLERANCE.share) + TOLERANCE.amount
@@ -110,10 +110,11 @@ function caller(node: Node, payload: Uint8Array): () => unknown {
   return () => node.request('n1', 'echo', payload)
 }
 
-async function countPerSecond(workload: Workload, seconds: number): Promise<Counts> {
+async function countPerSecond(workload: Workload): Promise<Counts> {
   const { perSecond, isEveryNode } = workload
   const net = createNetwork()
-  const nodes = await net.createCluster(NODES, (i) => ({ name: `n${i}`, key: new Uint8Array(32) }))
+  const swim = { pushPullIntervalMs: 0 } // a rare, large exchange would only add noise
+  const nodes = await net.createCluster(NODES, (i) => ({ name: `n${i}`, key: new Uint8Array(32), swim }))
   const operations = await net.settle(Promise.all(nodes.map(async (node) => workload.open(node))))
   const results: unknown[] = []
   const runFor = async (duration: number): Promise<void> => {
@@ -124,9 +125,9 @@ async function countPerSecond(workload: Workload, seconds: number): Promise<Coun
   }
   await net.advance(30_000) // the gossip about the joins ends
   await runFor(2) // the connections open
-  const counts = await countDuring(() => runFor(seconds))
+  const counts = await countDuring(() => runFor(SECONDS))
   await net.settle(Promise.all(results))
-  for (const kind of KINDS) counts[kind] /= seconds
+  for (const kind of KINDS) counts[kind] /= SECONDS
   return counts
 }
 

@@ -281,6 +281,22 @@ describe('a persistent connection', () => {
     server.close()
   })
 
+  it('that a former member closes unanswered, as while it exits, does not count as unsupported', async () => {
+    const [a, b] = await startThree(() => ({ transport: 'tcp' }))
+    await b.close()
+    await waitUntil('b is marked failed', () => statuses(a)['b'] === 'failed')
+    await Promise.all(open.splice(2).map((node) => node.close()))
+    let attempts = 0
+    const server = createServer((socket) => {
+      socket.on('error', () => {})
+      socket.once('data', (first) => ((attempts += Number(first[0] === 0x68)), socket.destroy()))
+    }).listen(Number(b.address.split(':')[1]), '127.0.0.1')
+    const dropped = (): number | undefined => a.stats().dropped['ERR_NO_CONNECTION']
+    await waitUntil('a has gossiped to b twice', () => (a.sendEvent('deploy'), attempts > 1 || dropped() !== undefined))
+    server.close()
+    expect(dropped()).toBeUndefined()
+  })
+
   it.each([
     ['ERR_NOT_ENCRYPTED', { key: KEY }, HANDSHAKE, 2],
     ['ERR_ENCRYPTED', {}, [0x68, 2, ...withLength(new Uint8Array(49))], 3],

@@ -219,7 +219,8 @@ export class ConnectionPool implements SessionPool {
     if (failure === undefined)
       return envelopes.forEach((message) => this.reject(to, message, code, 'the member is gone'))
     if (envelopes.length > 0) unsent.count(code, envelopes.length)
-    const isUnsupported = failure.isUnanswered && directory.instanceAt(to) === undefined
+    // a hearsay node that is exiting also closes a connection unanswered
+    const isUnsupported = failure.isUnanswered && (directory.instanceAt(to) ?? directory.receiverAt(to)) === undefined
     if (isUnsupported) this.#unsupportedAt.set(host.network.book.describe(to), host.now())
     for (const message of messages) {
       if (isUnsupported) this.#reportUnsupported(to, message)

@@ -506,6 +506,17 @@ describe('routing by interest', () => {
     expect(total(net.nodes, 'sent') - before).toBe(1)
   })
 
+  it('keeps the direct path to a subscriber that was merely slow', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await cluster(net, 3)) as Three
+    const { lines } = subscribe(b)
+    await publish(net, a, 'first', 1000)
+    net.setInterval(() => void a.topic('t').publish('next'), 100)
+    net.block(b, 3500)
+    await net.advance(8000)
+    expect([lines.length > 75, c.stats().broadcasts?.sent]).toEqual([true, 0])
+  })
+
   it('does not give up on a retained message because a later subscriber lacks it', async () => {
     const net = virtualNetwork()
     const [a, b, c] = (await cluster(net, 3)) as Three

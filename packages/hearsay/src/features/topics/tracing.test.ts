@@ -52,12 +52,14 @@ describe('node.trace', () => {
     const [a, b, c] = (await createJoinedCluster(net, 3)) as NodeTriple
     for (const node of [a, b, c]) node.topic('orders', { order: 'causal' }).on('message', () => {})
     for (const node of [a, c]) await published(net, node)
-    const heal = net.partition([a], [b])
+    net.partition([a], [b])
     const { id } = await a.topic('orders').publish('x')
     await net.advance(10)
-    await c.topic('orders').publish('depends on x, so b fetches x from c')
+    await c.topic('orders', { order: 'causal' }).publish('depends on x, so b fetches x from c')
+    await net.advance(10)
+    net.partition([a], [c]) // no relay
     await net.until(() => b.stats().broadcasts?.delivered === 4)
-    heal()
+    net.heal()
     await net.advance(5000)
     const { arrivals } = await trace(net, a, id)
     expect(arrivals.find(({ member }) => member === 'n1')).toMatchObject({ hops: undefined, duplicates: 1 })

@@ -1,4 +1,4 @@
-import { deriveSeed, hashText, randomFloat } from 'hearsay-common'
+import { deriveSeed, hashText, Rng, randomFloat, shuffle } from 'hearsay-common'
 import type { SwimContext } from './context.ts'
 import type { Row } from './members.ts'
 
@@ -20,6 +20,8 @@ export class ProbeSchedule {
   /** The live members, starting with this node. Undefined if one of them is not a hearsay node. */
   #order: readonly Row[] | undefined = []
   #revision = -1
+  /** The distances of one round, in which this node probes each member once. */
+  #round = { number: -1, distances: [] as number[] }
 
   constructor(context: SwimContext, isHearsay: (meta: Uint8Array) => boolean) {
     this.#context = context
@@ -45,8 +47,19 @@ export class ProbeSchedule {
   /** Returns the member to probe in this period, if there is a shared order. */
   target(): Row | undefined {
     if (this.#order === undefined || this.#order.length < 2) return undefined
-    const row = this.#order[1 + (Math.abs(Math.round(this.#periods())) % (this.#order.length - 1))] as Row
+    const row = this.#order[this.#distance(Math.abs(Math.round(this.#periods())), this.#order.length - 1)] as Row
     return this.#context.isExcluded(row) ? undefined : row
+  }
+
+  /** All nodes shuffle each round alike. In a fixed order, network coordinates would oscillate instead of converging. */
+  #distance(period: number, others: number): number {
+    const number = Math.floor(period / others)
+    if (number !== this.#round.number || others !== this.#round.distances.length) {
+      const rng = new Rng(number >>> 0)
+      this.#round = { number, distances: Array.from({ length: others }, (_, i) => i + 1) }
+      shuffle(this.#round.distances, () => rng.next())
+    }
+    return this.#round.distances[period % others] as number
   }
 
   #periods(): number {
