@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import { METADATA_KEYS } from '../../../packages/hearsay/src/features/store/protocol/replica/keys.ts'
+import { MemoryStorage } from '../../../packages/hearsay/src/features/store/protocol/replica/storage.ts'
 import { packet } from '../../../packages/hearsay/src/core/message.ts'
 import { GCounter } from '../../../packages/hearsay/src/index.ts'
 import type { Plugin } from '../../../packages/hearsay/src/node/plugin.ts'
@@ -67,7 +69,8 @@ describe('a node with many signatures to check keeps its event loop turning', ()
 
   it('for a push, a backup and a folder', async () => {
     const { net, other, victim, expectSpread } = await cluster()
-    const [source, store] = await net.settle(Promise.all([other.store('s'), victim.store('s', { durable: '/s' })]))
+    const durable = new MemoryStorage()
+    const [source, store] = await net.settle(Promise.all([other.store('s'), victim.store('s', { durable })]))
     await net.advance(2000)
     await expectSpread(100, () => Promise.all(Array.from({ length: 100 }, (_, i) => source.set(`k${i}`, 'v'))))
     expect(store.size).toBe(100)
@@ -75,7 +78,8 @@ describe('a node with many signatures to check keeps its event loop turning', ()
     await net.settle(source.backup((chunk) => void chunks.push(chunk)))
     await expectSpread(200, () => store.restore(() => chunks))
     await net.settle(store.close())
-    await expectSpread(100, () => victim.store('s', { durable: '/s' }))
+    durable.delete(METADATA_KEYS.mac) // it would spare the signatures
+    await expectSpread(100, () => victim.store('s', { durable }))
   })
 
   it('for one record with many versions', async () => {

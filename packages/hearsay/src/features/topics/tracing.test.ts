@@ -62,7 +62,8 @@ describe('node.trace', () => {
     net.heal()
     await net.advance(5000)
     const { arrivals } = await trace(net, a, id)
-    expect(arrivals.find(({ member }) => member === 'n1')).toMatchObject({ hops: undefined, duplicates: 1 })
+    const duplicates = 3 // the original, and the responses to two requests that were held up too
+    expect(arrivals.find(({ member }) => member === 'n1')).toMatchObject({ hops: undefined, duplicates })
   })
 
   it('accounts for the time during which a member was paused', async () => {

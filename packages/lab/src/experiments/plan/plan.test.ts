@@ -194,8 +194,9 @@ describe('measureSettings', () => {
 
   it('measures more traffic and faster detection with heartbeats', async () => {
     const effort = { ...EFFORT, runs: 8, deaths: 4, kills: 0, events: 1 } // heartbeats only shorten the tail
-    const probes = await measureSettings({}, FEW, effort, runInThread)
-    const both = await measureSettings({ accrual: {} }, FEW, effort, runInThread)
+    const swim = { pauseToleranceMs: 0 } // with a shared probe order, there is no tail
+    const probes = await measureSettings({ swim }, FEW, effort, runInThread)
+    const both = await measureSettings({ swim, accrual: {} }, FEW, effort, runInThread)
     expect(both.bytesPerSecond.value).toBeGreaterThan(1.2 * probes.bytesPerSecond.value)
     expect(both.detectP99Ms.value).toBeLessThan(probes.detectP99Ms.value)
   })
