@@ -9,6 +9,8 @@ export const MEMBER_LIST_WAIT_MS = 500
 const MAX_LISTED_SEEDS = 5
 /** A longer chain of waiting nodes, each the seed of the next, is taken for a cycle. */
 const MAX_CHAIN = 8
+/** How often a node asks its nearest seeds again after its distance has risen. */
+const POLLS = { count: 10, intervalMs: 100 }
 /** The limit on the waiting peers that this node notifies when it is ready. The others find out at their next attempt. */
 const MAX_WAITING_PEERS = 1024
 const ADVICE = 'check that a seed is running and reachable, with the same key and label, or remove it from the seeds'
@@ -51,6 +53,9 @@ export class Readiness {
   readonly #waiting = new Map<PeerId, number>()
   #outcomes: readonly SeedOutcome[] = []
   #isBlocked = true
+  /** A distance of 2 is normal while a seed is starting. Only a greater one suggests a cycle. */
+  #maxDistance = 2
+  #cancelPoll: (() => void) | undefined
   #resolveReady: () => void = () => {}
   #resolveSeedsTried: () => void = () => {}
   #cancelStarting: (() => void) | undefined
@@ -84,6 +89,7 @@ export class Readiness {
   /** Ends both waits, because the node has joined a cluster, has no seeds or has closed. */
   resolve(): void {
     this.isReady = true
+    this.#cancelPoll?.()
     this.#resolveSeedsTried()
     this.#resolveReady()
     for (const peer of this.#waiting.keys()) this.#context.syncWith(peer)
@@ -153,6 +159,21 @@ export class Readiness {
       this.#cancelStarting?.()
       this.#cancelStarting = undefined
     }
+    if (this.distance <= this.#maxDistance) return
+    this.#maxDistance = this.distance
+    this.#pollSeeds(POLLS.count)
+  }
+
+  /** Without this, each step of the count in a cycle would wait for the next attempt to join, which backs off. */
+  #pollSeeds(count: number): void {
+    const { host, syncWith } = this.#context
+    this.#cancelPoll?.()
+    this.#cancelPoll = host.schedule(POLLS.intervalMs, () => {
+      if (this.distance === 0) return
+      for (const outcome of this.#outcomes)
+        if ('peer' in outcome && (this.#waiting.get(outcome.peer) ?? 1) < this.distance) syncWith(outcome.peer)
+      if (count > 1 && !this.#mayStart) this.#pollSeeds(count - 1)
+    })
   }
 
   #count(wanted: SeedOutcome['status']): number {

@@ -190,6 +190,14 @@ describe('new nodes that find only each other', () => {
     for (const node of nodes) expect([node.member('old')?.status, node.findings()]).toEqual(['alive', []])
   })
 
+  it.each([2, 3, 8])('start a cluster within seconds if %i of them list all the others', async (size) => {
+    const net = dataNetwork()
+    const names = Array.from({ length: size }, (_, i) => `n${i}`)
+    const starting = names.map((name) => net.createNode({ name, join: names.filter((other) => other !== name) }))
+    await net.settle(Promise.all((await Promise.all(starting)).map((node) => node.ready())))
+    expect(net.now).toBeLessThan(5000)
+  })
+
   it.each([2, 3, 12])('start a cluster if %i of them have only each other as seeds', async (size) => {
     const net = dataNetwork()
     for (let i = 0; i < size; i++) await net.createNode({ name: `n${i}`, join: `n${(i + 1) % size}` })
