@@ -33,8 +33,8 @@ export function readNodeSettings(settings: SettingsMap, known: KnownValues): Rec
     dialect: oneOf(settings, 'dialect', known.dialect),
     tls: coerceSettings(settings.get('tls'), { cert: '', key: '', ca: '' }),
     transport: oneOf(settings, 'transport', known.transport),
-    pauseToleranceMs: readNumber(settings, 'pauseToleranceMs'),
     swim: coerceSettings(settings.get('swim'), known.profiles.lan),
+    pauseToleranceMs: readNumber(settings, 'pauseToleranceMs'), // its lower limit depends on `swim`
     serf: coerceSettings(settings.get('serf'), known.serf),
     accrual: readAccrual(settings, known.accrual),
     broadcasts: settingValue(settings, 'broadcasts'),

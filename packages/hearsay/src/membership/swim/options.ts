@@ -203,6 +203,8 @@ export function swimOptions(profile: ProfileName = 'lan', overrides: Overrides<S
   const options = withDefaults(base, checkOptions(overrides, RULES, 'swim'))
   const { probeTimeoutMs, probeIntervalMs, suspicionMult } = options
   const pauseToleranceMs = overrides.pauseToleranceMs ?? Math.min(suspicionMult * probeIntervalMs, MAX_DELAY_MS)
+  if (pauseToleranceMs > 0 && pauseToleranceMs < probeIntervalMs)
+    throw invalidOption('pauseToleranceMs', pauseToleranceMs, `at least swim.probeIntervalMs (${probeIntervalMs} ms)`)
   if (probeTimeoutMs <= probeIntervalMs) return { ...options, pauseToleranceMs }
   throw invalidOption('swim.probeTimeoutMs', probeTimeoutMs, `at most probeIntervalMs (${probeIntervalMs})`)
 }

@@ -29,6 +29,11 @@ describe('optionsFromEnv()', () => {
     })
   })
 
+  it('accepts a pause tolerance that is valid only with the probe interval of another variable', () => {
+    const variables = { HEARSAY_PAUSE_TOLERANCE_MS: '500', HEARSAY_SWIM: 'probeIntervalMs=100,probeTimeoutMs=50' }
+    expect(optionsFromEnv(variables)).toMatchObject({ pauseToleranceMs: 500 })
+  })
+
   it.for([
     ['HEARSAY_BIND', 'localhost:port', /port/],
     ['HEARSAY_JOIN', 'a:99999', /HOST:PORT/],
@@ -37,6 +42,7 @@ describe('optionsFromEnv()', () => {
     ['HEARSAY_TAGS', 'web', /KEY=VALUE/],
     ['HEARSAY_PROFILE', 'lam', /one of lan, wan, local/],
     ['HEARSAY_PAUSE_TOLERANCE_MS', '0s', /pauseToleranceMs/],
+    ['HEARSAY_PAUSE_TOLERANCE_MS', '10', /at least swim.probeIntervalMs/],
     ['HEARSAY_PORT_COUNT', '0', /an integer from 1/],
     ['HEARSAY_PARTITION', 'expected=many', /must be a number/],
     ['HEARSAY_COMPRESS', 'maybe', /true or false/],
