@@ -13,6 +13,8 @@ export interface SwimLayer extends Layer<SwimMessage>, Membership, SuspicionSink
   readonly incarnation: number
   /** Whether the first peer that this node met had declared it dead, or did not know it. Undefined until then. */
   readonly wasAbsent: boolean | undefined
+  /** The shortest pause after which this node may have been declared dead, in milliseconds. */
+  readonly fatalPauseMs: number
   /** The outcomes of this node's probes so far. */
   readonly counters: ProbeCounters
   /** Returns whether a live member has answered this node at its address. Without admission control, any name passes. */

@@ -143,6 +143,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       dialect: dialect === 'serf' ? 'serf' : 'memberlist', // Alertmanager messages are decoded above the codec
       maxDatagramBytes: settings.maxDatagramBytes,
       timeoutMs: settings.swim.streamTimeoutMs,
+      stallMs: Math.max(settings.swim.streamTimeoutMs, settings.swim.pauseToleranceMs + settings.swim.probeIntervalMs),
       storm: settings.storm,
       directory: this.#transportDirectory(),
       listener: this.#transportListener(),

@@ -421,7 +421,8 @@ export class Connection implements ResumableListener {
   }
 
   #setDeadline(problem: string): void {
-    const { host, drops, timeoutMs } = this.#context
+    const { host, drops } = this.#context
+    const timeoutMs = this.isOutbound ? this.#context.stallMs : this.#context.timeoutMs
     this.#clearDeadline()
     this.#cancelDeadline = host.schedule(timeoutMs, () => {
       if (!this.isOutbound && !this.wasOpen) drops.count('ERR_TIMEOUT')

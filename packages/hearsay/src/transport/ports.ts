@@ -23,6 +23,8 @@ export interface TransportOptions {
   readonly maxDatagramBytes: number
   /** The deadline for dialing, for a handshake and for a stream exchange, in milliseconds. */
   readonly timeoutMs: number
+  /** How long a member may fail to read or to answer a dial, in milliseconds. At least `timeoutMs`. */
+  readonly stallMs: number
   /** Undefined if storm control is off. */
   readonly storm: StormOptions | undefined
   /** The mounted protocols by id. Complete once the transport starts. */

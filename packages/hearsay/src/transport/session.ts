@@ -194,7 +194,7 @@ export class Session implements ConnectionListener, Recipient {
 
   /** Checks the deadlines and frees unused memory. */
   tick(): void {
-    const { directory, timeoutMs } = this.#pool.context
+    const { directory, timeoutMs, stallMs } = this.#pool.context
     const connection = this.#current
     this.isMember ||= directory.instanceAt(this.peer) === this.instance
     if (this.#sending?.isIdle === true) this.#sending = undefined
@@ -206,7 +206,7 @@ export class Session implements ConnectionListener, Recipient {
     if (this.#receiving?.isWaiting === true) return this.#pong()
     if (this.#isHoarding()) return this.#evictHoarder(connection)
     if (this.#stalledTicks >= 0) this.#stalledTicks++
-    if (this.#stalledTicks > TICKS_PER_TIMEOUT) return connection.destroy(`no progress within ${timeoutMs} ms`)
+    if (this.#isStalled) return connection.destroy(`no progress within ${stallMs} ms`)
     // credit at every second tick is usually in time to save the ping
     if (++this.#ticks % 2 === 0 && this.#receiving?.owesCredit === true) this.onCreditDue()
     if (this.#stalledTicks === TICKS_PER_TIMEOUT - 1) this.ping()
@@ -323,8 +323,7 @@ export class Session implements ConnectionListener, Recipient {
   }
 
   onClose(connection: Connection, failure: Failure | undefined): void {
-    const isStalled =
-      connection === this.#current && (this.#stalledTicks > TICKS_PER_TIMEOUT || connection.socket.hasFailed)
+    const isStalled = connection === this.#current && (this.#isStalled || connection.socket.hasFailed)
     this.#connections = this.#connections.filter((other) => other !== connection)
     this.#pool.onSessionConnectionClosed(connection)
     if (connection.partials !== undefined) this.#receiving?.abandon(connection.partials)
@@ -382,6 +381,11 @@ export class Session implements ConnectionListener, Recipient {
   onMemoryGranted(): void {
     for (const connection of this.#paused ?? []) connection.resume()
     this.#paused = undefined
+  }
+
+  get #isStalled(): boolean {
+    const { timeoutMs, stallMs } = this.#pool.context
+    return this.#stalledTicks > Math.ceil((TICKS_PER_TIMEOUT * stallMs) / timeoutMs)
   }
 
   /** Counts a tick, and returns whether the peer has kept others waiting for too long. */

@@ -5,7 +5,6 @@ import type { Plugin } from '../../node/plugin.ts'
 import { log, nameOf, watchIncompatible } from '../../plugin-api/context.ts'
 import { alreadyOpen, checkOpening, subjectOf } from '../../plugin-api/handle.ts'
 import { encodeStructured } from '../../plugin-api/structured-codec.ts'
-import { fatalPauseMs } from '../../membership/swim/options.ts'
 import { partition } from '../partition/index.ts'
 import { type RequestContext, rpc } from '../rpc/index.ts'
 import type { RingApi, RingOptions, RingStats } from './api.ts'
@@ -38,11 +37,11 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
   return {
     name: 'ring',
     setup(context) {
-      const { node, host, settings: nodeSettings } = context
+      const { node, host } = context
       const calls = context.use(rpc())
       const call = calls.request.bind(calls)
       const quorum = context.use(partition()).partition
-      const maxPauseMs = fatalPauseMs(nodeSettings.swim)
+      const maxPauseMs = (): number => context.membership.swim.layer.fatalPauseMs
       const mounted = context.mount(RING_PROTOCOL, (env, peers) => new RingLayer(env, peers, node.name, maxPauseMs))
       const rings = new Map<string, OpenRing>()
       const run = <T>(action: () => T): T => context.run(action)

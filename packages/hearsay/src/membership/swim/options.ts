@@ -209,11 +209,6 @@ export function swimOptions(profile: ProfileName = 'lan', overrides: Overrides<S
   throw invalidOption('swim.probeTimeoutMs', probeTimeoutMs, `at most probeIntervalMs (${probeIntervalMs})`)
 }
 
-/** Returns the shortest pause after which a node may have been declared dead, in milliseconds. */
-export function fatalPauseMs({ pauseToleranceMs, suspicionMult, probeIntervalMs }: SwimOptions): number {
-  return Math.min(pauseToleranceMs || Number.POSITIVE_INFINITY, suspicionMult * probeIntervalMs)
-}
-
 const MULTIPLIER = numbers(1, MAX_DELAY_MS)
 const RULES: Rules<SwimOptions> = {
   ...typesOf(LAN),

@@ -50,7 +50,22 @@ export class SuspectNotifier {
     if (!options.notifySuspects || suspicion.isNotified || !hasTime) return false
     suspicion.isNotified = true
     this.#sendState(row)
+    this.sendOnConnection(row)
     return true
+  }
+
+  /** Repeats a notice before a verdict, because the datagrams of a hearsay node may have been blocked only just now. */
+  sendOnConnection(row: Row): void {
+    const { env, table, options, toleranceMs, transports, node: from } = this.#context
+    const peer = table.peer(row)
+    if (toleranceMs === 0 || !options.notifySuspects || transports.channelTo(peer) === 'connection') return
+    const suspect: Suspect = {
+      tag: SWIM_TAGS.suspect,
+      incarnation: table.incarnation(row),
+      node: table.node(row),
+      from,
+    }
+    env.send(peer, suspect, 'connection')
   }
 
   /** Replies with an alive message to a member that reported this node as suspect or dead. */

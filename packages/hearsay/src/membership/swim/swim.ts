@@ -31,7 +31,7 @@ import {
   type Versions,
 } from './messages.ts'
 import { Observers } from './observers.ts'
-import { fatalPauseMs, type SwimOptions } from './options.ts'
+import type { SwimOptions } from './options.ts'
 import { ProbeSchedule } from './probe-schedule.ts'
 import { TransportHealth } from './transport-health.ts'
 import { Prober } from './prober.ts'
@@ -142,6 +142,11 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#context.admission = this.#admission
     if (identity.isHearsay && options.pauseToleranceMs > 0)
       this.#context.schedule = new ProbeSchedule(this.#context, identity.isHearsay)
+  }
+
+  get fatalPauseMs(): number {
+    const { toleranceMs, options } = this.#context
+    return toleranceMs || options.suspicionMult * options.probeIntervalMs
   }
 
   get node(): string {
@@ -477,7 +482,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
    */
   #onLag(ms: number): void {
     const { options, table } = this.#context
-    if (options.notifySuspects && ms >= fatalPauseMs(options)) {
+    if (options.notifySuspects && ms >= this.fatalPauseMs) {
       for (const row of this.#context.sample(options.gossipNodes, (other) => table.isLive(other)))
         this.#prober.ping(table.peer(row), table.node(row), () => {})
     }
@@ -505,6 +510,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
 
   #poll(row: Row, suspicion: Suspicion, isOverdue: boolean): boolean {
     suspicion.pollAt = Number.POSITIVE_INFINITY
+    this.#notifier.sendOnConnection(row)
     this.#observers ??= new Observers(this.#context, this.#gossip, () => this.#prober.nextSequence())
     return this.#observers.poll(row, suspicion, isOverdue)
   }

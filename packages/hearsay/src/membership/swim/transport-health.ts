@@ -3,6 +3,8 @@ import type { TransportKind, TransportState, TransportStates } from '../../core/
 
 /** This many consecutive misses are unlikely to be random, even at 10% packet loss. */
 const MAX_CONSECUTIVE_MISSES = 3
+/** Datagrams count as blocked to all peers once they have failed to this many, and have not worked since. */
+const MAX_BLOCKED_PEERS = 2
 
 /**
  * Tracks whether datagrams and streams reach each peer. Firewalls often block only one: blocked datagrams make a member
@@ -14,6 +16,8 @@ export class TransportHealth {
   readonly #flags = new Map<PeerId, number>()
   /** Skips the per-peer lookup until a transport has failed or a peer has opened a connection. */
   #mayNeedConnections = false
+  /** The peers to which datagrams were found to be blocked since one last got through. At first, a single one suffices. */
+  #blockedPeers = MAX_BLOCKED_PEERS - 1
   readonly #onChange: (peer: PeerId, transport: TransportKind, isUp: boolean) => void
 
   /** @param onChange - Called when a transport goes down or recovers. */
@@ -25,7 +29,8 @@ export class TransportHealth {
   channelTo(peer: PeerId): Extract<Channel, 'datagram' | 'connection'> {
     if (!this.#mayNeedConnections) return 'datagram'
     const flags = this.#flagsOf(peer)
-    const isNeeded = stateOf(flags, 'datagram') === 'down' && (flags & CONNECTION_UNSUPPORTED) === 0
+    const isBlocked = this.#blockedPeers >= MAX_BLOCKED_PEERS || stateOf(flags, 'datagram') === 'down'
+    const isNeeded = isBlocked && (flags & CONNECTION_UNSUPPORTED) === 0
     return isNeeded || (flags & INBOUND_CONNECTION) !== 0 ? 'connection' : 'datagram'
   }
 
@@ -39,6 +44,7 @@ export class TransportHealth {
     const flags = this.#flagsOf(peer)
     const before = stateOf(flags, transport)
     if (!isUp) this.#mayNeedConnections = true
+    if (transport === 'datagram') this.#blockedPeers = isUp ? 0 : this.#blockedPeers + Number(before !== 'down')
     const after = isUp ? 'up' : 'down'
     const updated = withState(isUp ? flags & ~failureFlags(transport) : flags, transport, after)
     if (updated !== flags) this.#flags.set(peer, updated)

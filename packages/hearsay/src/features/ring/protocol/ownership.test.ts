@@ -25,7 +25,7 @@ function createMember() {
     clearTimer: () => (timer = undefined),
   } as unknown as Env<RingMessage, RingEvent>
   const peers = { neighbors: [OLD, OTHER], instanceOf: Number, nameOf: String, locationOf: () => ({ zone: '' }) }
-  const layer = new RingLayer(env, peers as unknown as RingPeers, 'self', MAX_PAUSE_MS)
+  const layer = new RingLayer(env, peers as unknown as RingPeers, 'self', () => MAX_PAUSE_MS)
   for (const peer of peers.neighbors) layer.onEvent({ type: 'member-joined', member: { peer } } as never)
   const ownership = layer.open('ring', 1, TIMEOUT_MS)
   const advance = (ms: number): void => {
@@ -62,7 +62,7 @@ function createLargeRing() {
   const env = { now: () => clock.now, send, emit() {}, setTimer() {}, clearTimer() {} }
   const neighbors = Array.from({ length: 40 }, (_, i) => (i + 1) as PeerId)
   const peers = { neighbors, instanceOf: Number, nameOf: String, locationOf: () => ({ zone: '' }) }
-  const layer = new RingLayer(env as never, peers as never, 'self', MAX_PAUSE_MS)
+  const layer = new RingLayer(env as never, peers as never, 'self', () => MAX_PAUSE_MS)
   const ownership = layer.open('ring', 1, TIMEOUT_MS)
   /** Delivers a status that asks for a reply, and returns the reply. */
   const ask = (from: PeerId, fields: Partial<RingStatus> = {}): RingStatus & { channel: string } => {

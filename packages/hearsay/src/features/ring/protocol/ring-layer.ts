@@ -12,7 +12,7 @@ const MAX_GONE_INSTANCES = 1024
 export class RingLayer implements Layer<RingMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone', 'lag']
   readonly #context: RingContext
-  readonly #maxPauseMs: number
+  readonly #maxPauseMs: () => number
   readonly #byName = new Map<string, Ownership>()
   readonly #byTimerKey = new Map<number, Ownership>()
   readonly #instances = new Map<PeerId, number>()
@@ -20,7 +20,7 @@ export class RingLayer implements Layer<RingMessage> {
   #lastTimerKey = 0
 
   /** @param maxPauseMs - After a longer pause, peers may have declared this node failed. */
-  constructor(env: Env<RingMessage, RingEvent>, peers: RingPeers, self: string, maxPauseMs: number) {
+  constructor(env: Env<RingMessage, RingEvent>, peers: RingPeers, self: string, maxPauseMs: () => number) {
     const [gone, left] = [new BoundedMap<number, true>(MAX_GONE_INSTANCES), new BoundedMap<number, true>(MAX_LEFT)]
     this.#context = { env, peers, self, gone, left, nextVersion: () => ++this.#version }
     this.#maxPauseMs = maxPauseMs
@@ -80,7 +80,7 @@ export class RingLayer implements Layer<RingMessage> {
     for (const ownership of this.#byName.values()) {
       if (event.type === 'member-joined') ownership.onMemberJoined(event.member.peer)
       else if (event.type === 'member-gone') ownership.onMemberGone(event.member.peer)
-      else if (event.ms >= this.#maxPauseMs) ownership.reset()
+      else if (event.ms >= this.#maxPauseMs()) ownership.reset()
     }
   }
 
