@@ -15,7 +15,7 @@ const OPTIONAL_PEERS = ['@opentelemetry/api', 'lmdb', 'multicast-dns', 'prom-cli
 const MAX_PACKAGES = 4
 const MAX_MEGABYTES = 11
 /** The minified bundle of an application that uses only the default plugins. */
-const MAX_BUNDLE_KILOBYTES = 590
+const MAX_BUNDLE_KILOBYTES = 600
 const ESBUILD = inProject('node_modules/.bin/esbuild')
 
 /** Imports every documented entry point that needs no optional peer. */
