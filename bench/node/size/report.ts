@@ -27,7 +27,8 @@ const PANEL_HEIGHT = 230
 
 /** Formats the rows as a Markdown table. */
 export function table(rows: readonly Row[]): string {
-  const format = (value: number): string => value.toLocaleString('en-US', { maximumSignificantDigits: 2 })
+  const format = (value: number): string =>
+    value < 0 ? '–' : value.toLocaleString('en-US', { maximumSignificantDigits: 2 })
   const lines = [
     ['Feature', 'Members', ...COLUMNS.map(([title]) => title)],
     ['---', '--:', ...COLUMNS.map(() => '--:')],
@@ -60,7 +61,7 @@ export function plot(rows: readonly Row[]): string {
     series: COLUMNS.flatMap(([, valueOf], i) =>
       CURVES.map(([name, color, symbol]) => ({
         ...{ type: 'line', name, color, symbol, symbolSize: 7, xAxisIndex: i, yAxisIndex: i },
-        data: rows.filter((row) => row.name === name).map((row) => [row.size, valueOf(row)]),
+        data: rows.filter((row) => row.name === name && valueOf(row) >= 0).map((row) => [row.size, valueOf(row)]),
       })),
     ),
   })

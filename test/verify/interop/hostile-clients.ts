@@ -102,7 +102,11 @@ async function attemptAll(
     signal.throwIfAborted()
     for (const [name, attempt] of Object.entries(attempts)) {
       const startedAt = performance.now()
-      report.expect(await attempt(round).catch(() => false), `${name} ${round} failed`)
+      const outcome = await attempt(round).catch(String)
+      report.expect(
+        outcome === true,
+        `${name} ${round} failed after ${Math.round(performance.now() - startedAt)} ms: ${outcome}`,
+      )
       slowest.set(name, Math.max(slowest.get(name) ?? 0, performance.now() - startedAt))
       files = Math.max(files, readdirSync(`/proc/${pid}/fd`).length)
     }
