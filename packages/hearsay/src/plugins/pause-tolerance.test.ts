@@ -18,7 +18,10 @@ describe('a pause within the tolerance', () => {
     const net = virtualNetwork({ plugins: [singleton()] })
     const node = await net.createNode({ pauseToleranceMs: 30_000 })
     const signals: AbortSignal[] = []
-    node.singleton('job', ({ signal }) => new Promise((resolve) => signals.push(signal) && (signal.onabort = resolve)))
+    node.singleton('job', async ({ signal }) => {
+      signals.push(signal)
+      await new Promise((resolve) => signal.addEventListener('abort', resolve))
+    })
     await net.createNode({ pauseToleranceMs: 30_000, join: node.name })
     await net.advance(5000)
     for (const pauseMs of [29_000, 31_000]) {
