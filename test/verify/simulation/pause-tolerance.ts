@@ -2,10 +2,14 @@ import { randomFloat, Rng, shuffle } from 'hearsay-common'
 import type { MembershipEvent } from '../../../packages/hearsay/src/core/ports.ts'
 import type { HearsayNode } from '../../../packages/hearsay/src/plugins/plan-node.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import { runAnomaly } from '../../../packages/lab/src/experiments/lifeguard/anomaly-run.ts'
+import { runStressed } from '../../../packages/lab/src/experiments/lifeguard/cpu-run.ts'
+import { SERVICE_MS } from '../../../packages/lab/src/experiments/lifeguard/lifeguard-cpu.ts'
+import { VARIANTS } from '../../../packages/lab/src/experiments/lifeguard/variants.ts'
 import { LayerCluster } from '../../../packages/lab/src/layers/layer-cluster.ts'
 import { nodeIndex, nodeName } from '../../../packages/lab/src/layers/membership.ts'
 import { preformedNodes } from '../../../packages/lab/src/layers/preformed-node.ts'
-import type { Check } from '../check.ts'
+import type { Check, Report } from '../check.ts'
 
 interface Run {
   readonly members: number
@@ -67,7 +71,27 @@ export const check: Check = {
     const { failed } = await control.pause(3999, 10)
     report.figure('control: failures when the tolerance is 1 s too short', failed)
     report.expect(failed > 0, 'the check misses a tolerance that is 1 s too short')
+    compareFalsePositives(size === 'full' ? [1, 2, 3] : [1], size === 'full' ? 300_000 : 90_000, report)
   },
+}
+
+/** In the Lifeguard paper's experiments, observers must do no worse than the suspicion timeouts that they shorten. */
+function compareFalsePositives(seeds: readonly number[], runMs: number, report: Report): void {
+  const variants = [VARIANTS.hearsay, { ...VARIANTS.hearsay, pauseToleranceMs: 0 }]
+  const blocked = { members: 64, concurrent: 8, durationMs: 16_384, intervalMs: 64, blocking: 'messages' } as const
+  const starved = { members: 100, stressed: 32, serviceMs: SERVICE_MS }
+  for (const name of ['blocked', 'starved'] as const) {
+    report.progress(`${name} members`)
+    const counts = variants.map((swim) =>
+      seeds
+        .map((seed) => ({ seed, runMs, swim }))
+        .map((run) => (name === 'blocked' ? runAnomaly({ ...blocked, ...run }) : runStressed({ ...starved, ...run })))
+        .reduce((sum, { falsePositives }) => sum + falsePositives, 0),
+    )
+    report.figure(`${name} members: false positives with the tolerance, and without`, counts.join(', '))
+    report.expect(name === 'blocked' || counts[1] !== 0, 'starved members: the load caused no false positive at all')
+    report.expect(counts[0] === Math.min(...counts), `${name} members: the tolerance causes more false positives`)
+  }
 }
 
 /** Simulated members, by index. */

@@ -208,7 +208,7 @@ describe('CRDTs in strict mode', () => {
     const signed = m.craftCrdt(target, delta)
     for (const bytes of [m.craftCrdt(target, delta, { author: 'a' }), signed]) m.sendCrdt(target, bytes)
     await net.advance(2000)
-    expect(observer.overheardCrdt).toEqual([signed])
+    expect(observer.forwardedCrdt()).toEqual([signed]) // m's own connection may get around the partition
     expect([a.value.value, blamed()]).toEqual([0, ['m']])
   })
 

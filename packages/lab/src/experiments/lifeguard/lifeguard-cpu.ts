@@ -16,7 +16,7 @@ const RUN_MS = 300_000
  * because at 110 ms there are no false positives at all, and from 125 ms up 8 stressed members overwhelm Lifeguard too
  * in some runs.
  */
-const SERVICE_MS = 118
+export const SERVICE_MS = 118
 
 /** Compares Lifeguard with plain SWIM when members are starved of CPU. */
 export const lifeguardCpu: Experiment = {
