@@ -21,8 +21,6 @@ export interface Target {
 export interface CrdtForger {
   /** The deltas of the latest broadcasts that this node has received. */
   readonly overheardCrdt: Uint8Array[]
-  /** Those of them that another member has forwarded. */
-  forwardedCrdt(): Uint8Array[]
   /** Encodes a delta. In strict mode it is signed with this node's key, and `claims` replaces fields before signing. */
   craftCrdt<S extends CrdtState<S>>(target: Target, delta: S, claims?: Partial<Piece>): Uint8Array
   /** Sends a delta to the named member as anti-entropy would, or else broadcasts it. */
@@ -48,11 +46,8 @@ export function crdtForger(): Plugin<CrdtForger> {
       )
       const { env, peers } = context.mount(CRDT_PROTOCOL, withoutValues).layer
       const overheardCrdt: Uint8Array[] = []
-      const forwarded = new WeakSet<Uint8Array>()
-      tree.on('delivered', ({ payload, hops }) => {
-        const deltas = (decodeChanges(payload) ?? []).map(({ delta }) => delta.slice())
-        if (hops > 1) for (const delta of deltas) forwarded.add(delta)
-        overheardCrdt.push(...deltas)
+      tree.on('delivered', ({ payload }) => {
+        overheardCrdt.push(...(decodeChanges(payload) ?? []).map(({ delta }) => delta.slice()))
         overheardCrdt.splice(0, overheardCrdt.length - 100)
       })
       const craftCrdt: CrdtForger['craftCrdt'] = (target, state, claims) => {
@@ -73,8 +68,7 @@ export function crdtForger(): Plugin<CrdtForger> {
         for (const claims of [{}, { author: victim }, { author: victim, signature: new Uint8Array(170) }])
           for (const to of [undefined, victim]) sendCrdt(target, craftCrdt(target, delta, claims), to)
       }
-      const forwardedCrdt = (): Uint8Array[] => overheardCrdt.filter((delta) => forwarded.has(delta))
-      return { overheardCrdt, forwardedCrdt, craftCrdt, sendCrdt, forgeCount }
+      return { overheardCrdt, craftCrdt, sendCrdt, forgeCount }
     },
   }
 }

@@ -207,8 +207,10 @@ describe('CRDTs in strict mode', () => {
     delta.raise(a.replica, '', 9)
     const signed = m.craftCrdt(target, delta)
     for (const bytes of [m.craftCrdt(target, delta, { author: 'a' }), signed]) m.sendCrdt(target, bytes)
-    await net.advance(2000)
-    expect(observer.forwardedCrdt()).toEqual([signed]) // m's own connection may get around the partition
+    await net.advance(1000)
+    net.pause(m) // or its own connection to the observer would move to a relay
+    await net.advance(1000)
+    expect(observer.overheardCrdt).toEqual([signed])
     expect([a.value.value, blamed()]).toEqual([0, ['m']])
   })
 
