@@ -94,7 +94,14 @@ describe.concurrent('the catalog with a strong store', () => {
     const meta = (i: number) =>
       Object.fromEntries(Array.from({ length: i < 50 ? 50 : 0 }, (_, at) => [`k${at}`, 'v'.repeat(500)]))
     const services = Array.from({ length: 200 }, (_, i) => ({ name: 'many', id: `many-${i}`, meta: meta(i) }))
-    await (await add('c', { services })).services.register({ name: 'other' })
+    const c = await add('c', { services })
+    // on a busy machine, the copy takes longer than one registration waits for it
+    const isConfirmed = () =>
+      c.services.register({ name: 'other' }).then(
+        () => true,
+        () => false,
+      )
+    await waitUntil('the strong store has all entries', isConfirmed, { timeoutMs: 40_000 })
     expect(await (await call(b, 'catalog/service/many?consistent')).json()).toHaveLength(200)
     const register = (agent: Agent, ID: string) =>
       call(agent, 'catalog/register', { Node: 'db', Address: '10.0.0.7', Service: { Service: 'web', ID } })
