@@ -1,7 +1,7 @@
 import { type Checker, type History, type Process, seconds, type Warning } from './history.ts'
 import { MINUTE, SECOND } from './plan.ts'
 import { hadDiskFault } from './state/disk-faults.ts'
-import { ALL_CAUSES, type CauseKind, OUTAGES } from './timeline.ts'
+import { ALL_CAUSES, type CauseKind, OUTAGES, type Timeline } from './timeline.ts'
 
 /** Returns whether a fault explains a warning or a finding. */
 type Excuse = (history: History, process: Process, warning: Warning) => boolean
@@ -51,6 +51,14 @@ const hasListedNamesake: Excuse = ({ processes, timeline }, process, { at }) =>
     (other) => other !== process && other.name === process.name && timeline.around(other, at, at).length > 0,
   )
 
+/** Returns whether a process has ended, and a fault kept some member from seeing that at once, at or after `since`. */
+function endedInSilence(timeline: Timeline, process: Process, since: number): boolean {
+  const { end } = process
+  if (end === undefined || end.at < since - MINUTE) return false // detection can take up to that minute
+  if (end.how === 'power cut') return true
+  return timeline.around(process, since, end.at + MINUTE, ['partition', 'pause', 'heavy loss']).length > 0
+}
+
 /** The warnings that a fault may cause. Any other warning is a failure. */
 const WARNINGS: Readonly<Record<string, Excuse>> = {
   // Other checkers judge the result of `leave()` and the quarantines. A trial of limits closes the last replica.
@@ -82,9 +90,11 @@ const WARNINGS: Readonly<Record<string, Excuse>> = {
 
 /** The findings whose cause outlasts the faults of a round. */
 const FINDINGS: Readonly<Record<string, Excuse>> = {
-  // The caches wait five minutes for a failed member, and so does a cluster that was replaced during an outage.
-  ERR_CACHE_UNCONFIRMED: ({ live, timeline }, process, { at }) =>
+  // The caches wait five minutes for a failed member, also after one that went silent has been restarted. So does a
+  // cluster that was replaced during an outage.
+  ERR_CACHE_UNCONFIRMED: ({ live, processes, timeline }, process, { at, message }) =>
     process.view?.members.some(({ status }) => status === 'failed') === true ||
+    processes.some((other) => message.includes(other.name) && endedInSilence(timeline, other, at - 5 * MINUTE)) ||
     (live.every(({ settledAt = at }) => settledAt > process.startedAt) &&
       timeline.causes.some(({ kind, to }) => OUTAGES.includes(kind) && to >= at - 5 * MINUTE)),
   ERR_REPLAYED: hasDuplication,

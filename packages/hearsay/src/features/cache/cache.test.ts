@@ -223,11 +223,35 @@ describe('the staleness bound', () => {
       }
       if (end === 'removal') await net.settle(Promise.resolve(nodes[1].remove(nodes[0].name)))
       if (end === 'restart') await net.restart(nodes[0])
-      await net.advance(end === 'timeout' ? 45_000 : 20_000)
+      await net.advance(end === 'timeout' || end === 'restart' ? 45_000 : 20_000)
       for (const one of caches.slice(1)) expect([one.isConfirmed, one.get('k')]).toEqual([true, undefined])
       expect([...reasons]).toEqual(['unconfirmed'])
     },
   )
+
+  it('stops waiting at once for a member that crashes and restarts', async () => {
+    const { net, nodes, caches } = await cluster(3)
+    net.crash(nodes[0])
+    await net.restart(nodes[0])
+    await net.advance(20_000)
+    expect(caches.slice(1).map(({ isConfirmed }) => isConfirmed)).toEqual([true, true])
+  })
+
+  it.each(['stays', 'leaves'])('waits for a partitioned member after a namesake joins and %s', async (namesake) => {
+    const { net, nodes, caches } = await cluster(3, {}, { failedTimeoutMs: 90_000 })
+    net.partition([nodes[0]], nodes.slice(1))
+    await net.advance(40_000)
+    const next = await net.createNode({ name: nodes[0].name, join: nodes[1].name, plugins: [cache()] })
+    net.partition([nodes[0]], [next])
+    await net.until(() => nodes[1].member(next.name)?.status === 'alive')
+    if (namesake === 'leaves') await net.settle(next.leave())
+    await net.advance(5000)
+    await caches[1].wrap('k', () => 'old')
+    await caches[0].invalidate('k')
+    await net.advance(10_001)
+    expect(caches[1].get('k')).toBeUndefined()
+    await net.until(() => caches[1].isConfirmed, 60_000)
+  })
 
   it('keeps a minority waiting, and clears the majority when a member returns after the timeout', async () => {
     const { net, nodes, caches } = await cluster(3, {}, { failedTimeoutMs: 20_000 })
@@ -416,7 +440,20 @@ describe('a node that starts during a partition', () => {
     expect([reader.get('k'), reader.isConfirmed]).toEqual([undefined, false])
     expect(node.findings().map(({ code }) => code)).toContain('ERR_CACHE_UNCONFIRMED')
     net.heal()
-    await net.until(() => reader.isConfirmed, 90_000)
+    await net.until(() => reader.isConfirmed, 300_000, 1000)
+  })
+
+  it.each(['stopped', 'restarted'])('keeps the bound after the majority finds its seed %s', async (seed) => {
+    const { net, nodes, caches, node, reader } = await deploy('crashes', 1, 90_000)
+    net.heal()
+    net.partition(nodes, [node])
+    if (seed === 'restarted') await net.restart(nodes[2])
+    await net.advance(15_000)
+    await caches[0].wrap('k', () => 'old')
+    await reader.invalidate('k')
+    await net.advance(10_001)
+    expect(caches[0].get('k')).toBeUndefined()
+    await net.until(() => caches[0].isConfirmed, 60_000)
   })
 
   it('makes a majority that has stopped waiting drop its entries when the partition heals', async () => {

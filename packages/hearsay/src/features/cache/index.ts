@@ -107,10 +107,9 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
           const advice = 'repair the network if it is partitioned; otherwise this ends after failedTimeoutMs'
           return [{ code: 'ERR_CACHE_UNCONFIRMED', message, advice }]
         }
-        const message = `the caches reload entries after maxStaleMs, because these failed members may be running: ${layer.failed.slice(0, 5).join(', ')}`
-        return [
-          { code: 'ERR_CACHE_UNCONFIRMED', message, advice: 'restart the members, or remove them with node.remove()' },
-        ]
+        const message = `the caches reload entries after maxStaleMs, because these members went silent, and may have been partitioned: ${layer.failed.slice(0, 5).join(', ')}`
+        const advice = 'repair the network, remove the members with node.remove(), or wait for failedTimeoutMs'
+        return [{ code: 'ERR_CACHE_UNCONFIRMED', message, advice }]
       })
 
       const owner: CacheOwner = {

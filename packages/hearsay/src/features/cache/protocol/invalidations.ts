@@ -37,6 +37,19 @@ const MAX_LEAVE_MS = 30_000
  */
 const DOUBT_MS = { gap: 10_000, max: 86_400_000 }
 
+/** A failed member that keeps the watermark from advancing. */
+interface FailedMember extends ViewMember {
+  readonly since: number
+  /**
+   * When a probe would have shown a crash. After that, the member may have been partitioned, and may have admitted
+   * nodes that this node does not know, so its stop no longer ends the wait.
+   */
+  readonly silentAt: number
+  probedAt: number
+  /** Whether another process has taken the member's name. */
+  isReplaced: boolean
+}
+
 /**
  * Broadcasts invalidations, and tracks the watermark: the time up to which this node has received every invalidation.
  */
@@ -47,8 +60,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
   readonly #env: InvalidationEnv
   readonly #node: InvalidationNode
   readonly #view: View
-  /** The failed members that may still be running behind a partition, where they could publish invalidations. */
-  readonly #failed = new Set<ViewMember & { readonly since: number; probedAt: number }>()
+  readonly #failed = new Set<FailedMember>()
   readonly #applied = new BoundedMap<string, true>(1024)
   #queue: { readonly items: Invalidation[]; readonly since: number; length: number } | undefined
   #flushedAt = Number.NEGATIVE_INFINITY
@@ -130,18 +142,15 @@ export class Invalidations implements Layer<InvalidationMessage> {
 
   /** Stops waiting for a failed member that has been removed from the cluster. */
   onRemoved(name: string): void {
-    this.#release((member) => member.name === name)
+    this.#release((member) => member.name === name && !member.isReplaced)
   }
 
-  /**
-   * Handles a refused connection, which shows that a failed member's process has stopped. Tells all members to stop
-   * waiting for that member.
-   */
+  /** Handles a refused connection, which shows that a failed member's process has stopped. Tells all members. */
   onRefused(peer: PeerId): void {
     for (const member of this.#failed) {
-      if (member.peer !== peer) continue
+      if (member.peer !== peer || member.isStopped) continue
       this.#send(this.#batch({ items: [], stopped: member.instance }), this.#node.clock(), this.#view.members.keys())
-      this.#release((other) => other === member)
+      this.#onStopped((other) => other === member)
     }
   }
 
@@ -163,7 +172,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
       this.#checkLeaving()
       this.watermark.report()
       if (this.watermark.isEstablished && this.#newcomers.size === 0) this.#early = []
-      this.#env.setTimer(Math.max(REPORT_MS.min, REPORT_MS.perMember * this.#view.members.size), TIMERS.report, 0)
+      this.#env.setTimer(this.#reportIntervalMs, TIMERS.report, 0)
     }
   }
 
@@ -172,21 +181,37 @@ export class Invalidations implements Layer<InvalidationMessage> {
     else if (event.type === 'member-gone') this.#onGone(event.member)
   }
 
+  get #reportIntervalMs(): number {
+    return Math.max(REPORT_MS.min, REPORT_MS.perMember * this.#view.members.size)
+  }
+
   #onGone(member: MemberView): void {
     const known = this.#view.members.get(member.peer)
     if (known === undefined) return this.multicast.forget(member.peer)
     this.#remove(known)
     this.watermark.lost.set(known.instance, { ...known, since: this.#env.now() })
-    if (member.state !== 'left' && !known.isStopped)
-      this.#failed.add({ ...known, since: this.#env.now(), probedAt: Number.NEGATIVE_INFINITY })
+    if (member.state !== 'left' && !known.isStopped) this.#waitFor(known)
     // A member that left may not have known a new node, and so have sent it no final batch.
     else if (this.watermark.isEstablished || known.isStopped) this.watermark.declareGap()
     else this.#env.emit({ type: 'gap', isFirst: true })
   }
 
+  #waitFor(member: ViewMember): void {
+    const since = this.#env.now()
+    const silentAt = since + (this.#failed.size + 2) * (PROBE_INTERVAL_MS + this.#reportIntervalMs)
+    this.#failed.add({ ...member, since, silentAt, probedAt: Number.NEGATIVE_INFINITY, isReplaced: false })
+  }
+
+  #onStopped(matches: (member: FailedMember) => boolean): void {
+    this.#release((member) => matches(member) && this.#env.now() < member.silentAt)
+    for (const member of this.#failed) member.isStopped ||= matches(member)
+  }
+
   #onJoined({ peer, node: name }: MemberView): void {
-    this.#release((member) => member.name === name || member.peer === peer)
     const instance = this.#node.peers.instanceOf(peer) ?? 0
+    this.#release((member) => member.instance === instance)
+    this.#onStopped((member) => member.peer === peer)
+    for (const member of this.#failed) member.isReplaced ||= member.name === name
     this.#view.add(peer, name, instance)
     this.watermark.lost.delete(instance)
     if (this.#early.length > 0 && this.#newcomers.add(peer).size === 1) this.#env.setTimer(0, TIMERS.flush, 0)
@@ -205,7 +230,8 @@ export class Invalidations implements Layer<InvalidationMessage> {
     this.#applied.set(version, true)
     if (items.length > 0) this.#env.emit({ type: 'invalidated', items })
     if (finalEpoch === undefined && stopped === undefined) return
-    this.#release(({ instance }) => instance === (stopped ?? publisher))
+    if (stopped === undefined) this.#release(({ instance }) => instance === publisher)
+    else this.#onStopped(({ instance }) => instance === stopped)
     const member = [...this.#view.members.values()].find(({ instance }) => instance === (stopped ?? publisher))
     if (member === undefined) return
     if (stopped !== undefined) return void (member.isStopped = true)
@@ -255,7 +281,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
    * Stops waiting for the failed members that `matches` selects. Also declares a gap, because this node and those
    * members may have missed each other's invalidations.
    */
-  #release(matches: (member: ViewMember) => boolean): void {
+  #release(matches: (member: FailedMember) => boolean): void {
     const before = this.#failed.size
     for (const member of this.#failed) if (matches(member)) this.#failed.delete(member)
     if (this.#failed.size < before) this.watermark.declareGap()
@@ -292,16 +318,19 @@ export class Invalidations implements Layer<InvalidationMessage> {
 
   #checkFailed(): void {
     const now = this.#env.now()
-    if (this.#view.members.size >= this.#failed.size) {
-      const expired = new Set<ViewMember>(
-        [...this.#failed].filter(({ since }) => now - since >= this.#node.failedTimeoutMs),
-      )
+    const { failedTimeoutMs } = this.#node
+    const mayReturn = ({ isStopped, isReplaced }: FailedMember): boolean => !isStopped && !isReplaced
+    this.#release((member) => !mayReturn(member) && now - member.since >= Math.min(DOUBT_MS.max, failedTimeoutMs))
+    const absent = [...this.#failed].filter(mayReturn)
+    if (this.#view.members.size >= absent.length) {
+      const expired = new Set(absent.filter(({ since }) => now - since >= failedTimeoutMs))
       for (const { name } of expired) this.#env.emit({ type: 'expired', name })
       this.#release((member) => expired.has(member))
     }
-    if (this.#failed.size === 0 || now - this.#probedAt < PROBE_INTERVAL_MS || this.watermark.coordinator !== undefined)
+    const running = [...this.#failed].filter(({ isStopped }) => !isStopped)
+    if (running.length === 0 || now - this.#probedAt < PROBE_INTERVAL_MS || this.watermark.coordinator !== undefined)
       return
-    const next = [...this.#failed].reduce((a, b) => (b.probedAt < a.probedAt ? b : a))
+    const next = running.reduce((a, b) => (b.probedAt < a.probedAt ? b : a))
     next.probedAt = this.#probedAt = now
     this.#env.emit({ type: 'probe', peer: next.peer })
   }
