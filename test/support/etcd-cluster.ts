@@ -55,10 +55,17 @@ export class EtcdCluster implements AsyncDisposable {
     return this.members.map(({ url }) => url)
   }
 
+  /** Each member's exit status and latest output, for failure messages. */
+  get logs(): string[] {
+    return this.members.map(
+      ({ url, process: { child, output } }) =>
+        `${url} (${child.signalCode ?? child.exitCode ?? 'running'}): ${output.slice(-3000)}`,
+    )
+  }
+
   /** Waits until all members serve clients. */
   async ready(): Promise<void> {
-    const seen = (): string[] => this.members.map(({ process }) => process.output.slice(-500))
-    await waitUntil('etcd serves clients', () => this.#starting.size === 0, { seen })
+    await waitUntil('etcd serves clients', () => this.#starting.size === 0, { seen: () => this.logs })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

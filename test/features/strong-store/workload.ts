@@ -15,6 +15,8 @@ interface KvEntry {
 /** For each agent a writer, a counter, a lock client and a registrar; for each store a strict singleton. */
 export class Workload implements AsyncDisposable {
   readonly history: History = new History()
+  /** The errors of the last ten failed requests. */
+  lastErrors: string[] = []
   readonly #agents: readonly string[]
   /** Separates the keys of one workload from those of another. */
   readonly #name: string
@@ -70,7 +72,10 @@ export class Workload implements AsyncDisposable {
 
   async #repeat(step: (round: number) => Promise<void>): Promise<void> {
     for (let round = 0; !this.#stop.signal.aborted; round++) {
-      await step(round).catch(() => this.history.failedRequests++)
+      await step(round).catch((error: unknown) => {
+        this.history.failedRequests++
+        this.lastErrors = [...this.lastErrors.slice(-9), String(error)]
+      })
       await sleep(PAUSE_MS * (1 + Math.random()))
     }
   }

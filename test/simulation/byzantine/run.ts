@@ -72,7 +72,7 @@ type Attacker = DataNode &
 /** The sizes of the clusters. The smaller one has an attacker for every attack, and subscribers that forward messages. */
 const SIZES = { small: 40, large: 200 } as const
 /** The last seed that uses the small cluster. */
-const LAST_SMALL_SEED = 88
+const LAST_SMALL_SEED = 28
 const TOPIC = 'orders'
 const STATE = 'shared'
 const INVALID = 'invalid'

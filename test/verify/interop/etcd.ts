@@ -51,7 +51,7 @@ export const check: Check = {
     await using workload = new Workload('main', addresses, [0, 1, 2].map(endpointsOf).map(openStore))
     const outages: number[] = []
     for (let fault = 1; fault <= faults && !signal.aborted; fault++) {
-      await progressOf(workload)
+      await progressOf(workload, cluster)
       const leader = await leaderOf(cluster, addresses[fault % 3] ?? '')
       const isFreeze = fault % 4 === 0
       report.progress(`${isFreeze ? 'freezing' : 'killing'} the leader (${fault} of ${faults})`)
@@ -63,13 +63,13 @@ export const check: Check = {
       }
       await leader.process.kill()
       const killedAt = performance.now()
-      await progressOf(workload)
+      await progressOf(workload, cluster)
       const times = [killedAt, ...workload.history.writes.map(({ at }) => at).filter((at) => at > killedAt)]
       outages.push(Math.max(...times.map((at, index) => at - (times[index - 1] ?? at))))
       leader.restart()
       await cluster.ready()
     }
-    await progressOf(workload)
+    await progressOf(workload, cluster)
     reportHistory(report, '', await workload.finish())
     report.figure('leaders killed', outages.length)
     report.figure('leaders frozen', faults - outages.length)
@@ -112,11 +112,12 @@ function httpAddressOf({ options }: HearsayAgent): string {
   return `127.0.0.1:${options.httpPort}`
 }
 
-/** Waits until every kind of client has succeeded several more times. */
-async function progressOf(workload: Workload): Promise<void> {
+/** Waits until every kind of client has succeeded several more times. A timeout shows the logs of `cluster`. */
+async function progressOf(workload: Workload, cluster?: EtcdCluster): Promise<void> {
   const before = workload.progress
   const hasProgressed = (): boolean => workload.progress.every((count, at) => count >= (before[at] ?? 0) + 4)
-  await waitUntil('all clients make progress', hasProgressed, { seen: () => [before, workload.progress] })
+  const seen = (): unknown => [before, workload.progress, workload.lastErrors, cluster?.logs]
+  await waitUntil('all clients make progress', hasProgressed, { seen })
 }
 
 /** Asks an agent, so that `/v1/status/leader` is checked too. */

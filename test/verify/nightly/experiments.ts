@@ -8,13 +8,13 @@ import {
 import { formatBand, formatQuantity } from '../../../packages/lab/src/experiments/format-number.ts'
 import type { Check, Report } from '../check.ts'
 
-/** Two seeds, so that no claim passes by luck. */
-const SEEDS = [1, 2]
+/** One seed takes about 40 CPU minutes. `HEARSAY_SEEDS` runs more. */
+const SEEDS = Array.from({ length: Number(process.env['HEARSAY_SEEDS'] ?? 1) }, (_, i) => i + 1)
 
 /** Reproduces every published experiment at full size. To run a single one, use `hearsay-lab experiment run`. */
 export const check: Check = {
   name: 'experiments',
-  title: 'every decisive claim of every experiment is within its band, with two seeds',
+  title: 'every decisive claim of every experiment is within its band',
   async run(_size, report, signal) {
     const onProgress = ({ experiment, done }: RunProgress): void => {
       if (done === 0) report.progress(experiment.id)

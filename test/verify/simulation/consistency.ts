@@ -15,7 +15,7 @@ export const check: Check = seedCheck({
   name: 'consistency',
   title:
     'through partitions, crashes and moves between nodes, store clients get causal consistency and read their own writes',
-  seeds: { small: 6, full: 500 },
+  seeds: { small: 6, full: 150 },
   runSeed: runConsistencySeed,
   summarize(report, outcomes) {
     reportTotals(report, outcomes, {

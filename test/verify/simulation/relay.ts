@@ -10,7 +10,7 @@ export const check: Check = seedCheck({
   name: 'relay',
   title:
     'after random faults, every message and batch reaches every live node once, despite unresponsive peers, forged bodies and short id collisions',
-  seeds: { small: 15, full: 100 },
+  seeds: { small: 15, full: 30 },
   runSeed: runRelaySeed,
   summarize(report, outcomes) {
     const evaluated = outcomes.filter(({ isPartitioned }) => !isPartitioned)

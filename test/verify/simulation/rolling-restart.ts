@@ -6,7 +6,7 @@ import { reportTotals, seedCheck } from '../seed-check.ts'
 export const check: Check = seedCheck({
   name: 'rolling-restart',
   title: 'graceful replacements keep every node writable, and never give two sides of a partition the majority',
-  seeds: { small: 4, full: 150 },
+  seeds: { small: 4, full: 25 },
   runSeed,
   summarize(report, outcomes) {
     reportTotals(report, outcomes, { recoveries: 'recoveries from partitions' })

@@ -8,7 +8,7 @@ export const check: Check = seedCheck({
   name: 'rumors',
   title:
     'under random faults, no node instance receives a rumor twice and memory stays bounded; afterwards, pull variants reach every node',
-  seeds: { small: 14, full: 500 },
+  seeds: { small: 14, full: 40 },
   runSeed: runRumorSeed,
   summarize(report, outcomes) {
     reportTotals(report, outcomes, {

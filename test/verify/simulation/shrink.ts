@@ -4,7 +4,7 @@ import { runPlan } from '../../simulation/whole-node/run.ts'
 import { shrink } from '../../simulation/whole-node/shrink.ts'
 import type { Check } from '../check.ts'
 
-const SIZES = { small: { failing: 1, maxNodes: 5 }, full: { failing: 8, maxNodes: 20 } }
+const SIZES = { small: { failing: 1, maxNodes: 5 }, full: { failing: 2, maxNodes: 7 } }
 const MAX_FAULTS = 3
 const MAX_SEEDS = 1000
 

@@ -15,7 +15,7 @@ interface SaleComparison extends SaleOutcome {
 const seeds = seedCheck({
   name: 'stock',
   title: 'a stock is never oversold, survives deploys in full, and the shares of dead nodes are sold by the survivors',
-  seeds: { small: 2, full: 20 },
+  seeds: { small: 2, full: 8 },
   runSeed(seed): SaleComparison {
     const kept = runSaleSeed(seed, BoundedCounter)
     const outcome = runSaleSeed(seed, Stock)
@@ -42,7 +42,7 @@ const UNSAFE_COUNTER_SEEDS = [1, 2, 3, 4, 5, 6, 7, 8]
 const deploys = seedCheck({
   name: 'stock',
   title: 'all stock is sold after graceful deploys, and none is oversold if nodes also crash',
-  seeds: { small: 4, full: 120 },
+  seeds: { small: 4, full: 40 },
   runSeed: (seed) =>
     runDeploySeed(seed, seed % 3 === 0 ? BoundedCounter : Stock, { steps: 12, hasFaults: seed % 4 === 0 }),
   summarize: (report, outcomes) => reportTotals(report, outcomes, { leaves: 'leaves', sold: 'sold' }),

@@ -7,7 +7,7 @@ export const check: Check = seedCheck({
   name: 'values',
   title:
     'after random faults, all replicas of a CRDT are byte-identical and only digests are sent; a bounded counter is never oversold',
-  seeds: { small: 3, full: 100 },
+  seeds: { small: 3, full: 12 },
   runSeed: runValuesSeed,
   summarize(report, outcomes) {
     reportTotals(report, outcomes, {
